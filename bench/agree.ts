@@ -1,5 +1,5 @@
-import { findHighestAgreedBlock } from '../src/protocols/ethereum/nodes/agreement.ts';
-import type { ChainNode } from '../src/protocols/ethereum/nodes/chain-node.ts';
+import { findHighestAgreedBlock } from '#protocols/ethereum/nodes/agreement.ts';
+import type { ChainNode } from '#protocols/ethereum/nodes/chain-node.ts';
 import type { BenchResult } from './result.ts';
 import { chooseSize } from './support/size.ts';
 

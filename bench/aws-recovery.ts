@@ -1,11 +1,11 @@
 import { join } from 'node:path';
 import { DescribeDBSnapshotsCommand, RDSClient, RestoreDBInstanceFromDBSnapshotCommand } from '@aws-sdk/client-rds';
-import { findEmulatorBin } from '../scripts/emulator/emulator.ts';
-import { startMinistack } from '../scripts/emulator/ministack.ts';
-import { waitFor } from '../scripts/emulator/poll.ts';
-import { findPostgres } from '../scripts/emulator/rds.ts';
-import { fetchInstance } from '../src/aws/snapshots/describe.ts';
-import { ExampleApp } from '../test/support/emulators/example-app.ts';
+import { fetchInstance } from '#aws/snapshots/describe.ts';
+import { findEmulatorBin } from '#scripts/emulator/emulator.ts';
+import { startMinistack } from '#scripts/emulator/ministack.ts';
+import { waitFor } from '#scripts/emulator/poll.ts';
+import { findPostgres } from '#scripts/emulator/rds.ts';
+import { ExampleApp } from '#test/support/emulators/example-app.ts';
 import type { BenchResult } from './result.ts';
 import { CannotRun, POSTGRES_REMEDY } from './support/requirements.ts';
 import { computeMedian } from './support/rounds.ts';

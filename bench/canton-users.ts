@@ -1,10 +1,10 @@
 import { fork } from 'node:child_process';
 import { once } from 'node:events';
 import { join } from 'node:path';
-import type { Artifact } from '../src/core/sets/receipts.ts';
-import { createGuardedHttp } from '../src/io/http/http.ts';
-import { createOriginAllowlist } from '../src/io/http/http-guard.ts';
-import { captureUsers } from '../src/protocols/canton-users/capture.ts';
+import type { Artifact } from '#core/sets/receipts.ts';
+import { createGuardedHttp } from '#io/http/http.ts';
+import { createOriginAllowlist } from '#io/http/http-guard.ts';
+import { captureUsers } from '#protocols/canton-users/capture.ts';
 import type { BenchResult } from './result.ts';
 import { chooseSize } from './support/size.ts';
 

@@ -4,8 +4,8 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { buildSync } from 'esbuild';
-import { ensureStepBundleFolder } from '../lib/bundle-step.ts';
-import { SETTINGS_FILE } from '../src/core/step.ts';
+import { SETTINGS_FILE } from '#core/step.ts';
+import { ensureStepBundleFolder } from '#lib/bundle-step.ts';
 import type { BenchResult } from './result.ts';
 import { chooseSize } from './support/size.ts';
 

@@ -1,8 +1,8 @@
-import { parseConnection } from '../src/io/postgres/connection.ts';
-import { startThrowawayPostgres, type ThrowawayPostgres } from '../src/io/postgres/servers/server.ts';
-import { openSession } from '../src/io/postgres/sessions/session.ts';
-import { canton } from '../src/protocols/canton/canton.ts';
-import { createDirectReader } from '../src/protocols/readers/database-reader.ts';
+import { parseConnection } from '#io/postgres/connection.ts';
+import { startThrowawayPostgres, type ThrowawayPostgres } from '#io/postgres/servers/server.ts';
+import { openSession } from '#io/postgres/sessions/session.ts';
+import { canton } from '#protocols/canton/canton.ts';
+import { createDirectReader } from '#protocols/readers/database-reader.ts';
 import type { BenchResult } from './result.ts';
 import { computeMedian } from './support/rounds.ts';
 import { chooseSize } from './support/size.ts';

@@ -2,11 +2,11 @@ import { spawnSync } from 'node:child_process';
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Page } from 'playwright-core';
-import { launchChromium } from '../test/support/console/browser.ts';
-import { PROGRAM, startConsoleProgram } from '../test/support/console/program.ts';
-import { countViewersRequests } from '../test/support/console/service.ts';
-import { buildToyVault, writeToyFolder } from '../test/support/console/toy-vault.ts';
-import { listTimesUpTo, writeToyBackups } from '../test/support/growth/long-histories.ts';
+import { launchChromium } from '#test/support/console/browser.ts';
+import { PROGRAM, startConsoleProgram } from '#test/support/console/program.ts';
+import { countViewersRequests } from '#test/support/console/service.ts';
+import { buildToyVault, writeToyFolder } from '#test/support/console/toy-vault.ts';
+import { listTimesUpTo, writeToyBackups } from '#test/support/growth/long-histories.ts';
 import type { BenchResult } from './result.ts';
 import { chooseSize } from './support/size.ts';
 

@@ -1,14 +1,14 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { createS3Destination } from '../src/aws/members/s3-destination.ts';
-import { createMemberS3Client, createS3Client } from '../src/aws/s3/client.ts';
-import { createS3Vault } from '../src/aws/s3/vault.ts';
-import { type Member, MemberId } from '../src/core/members/members.ts';
-import { getMemberPrefix, NetworkName, toInstant } from '../src/core/names.ts';
-import { readMembers, updateMember } from '../src/vault/members/members.ts';
-import { startFaultyS3 } from '../test/fakes/aws/faulty-s3.ts';
-import { OWNER } from '../test/fakes/aws/s3-memory.ts';
-import { deliverOrThrow } from '../test/support/members/deliver-or-throw.ts';
-import { sharedToySigner, ToyHistory } from '../test/support/members/toy-deliveries.ts';
+import { createS3Destination } from '#aws/members/s3-destination.ts';
+import { createMemberS3Client, createS3Client } from '#aws/s3/client.ts';
+import { createS3Vault } from '#aws/s3/vault.ts';
+import { type Member, MemberId } from '#core/members/members.ts';
+import { getMemberPrefix, NetworkName, toInstant } from '#core/names.ts';
+import { startFaultyS3 } from '#test/fakes/aws/faulty-s3.ts';
+import { OWNER } from '#test/fakes/aws/s3-memory.ts';
+import { deliverOrThrow } from '#test/support/members/deliver-or-throw.ts';
+import { sharedToySigner, ToyHistory } from '#test/support/members/toy-deliveries.ts';
+import { readMembers, updateMember } from '#vault/members/members.ts';
 import type { BenchResult } from './result.ts';
 import { chooseSize } from './support/size.ts';
 

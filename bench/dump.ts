@@ -2,13 +2,13 @@ import { execFileSync } from 'node:child_process';
 import { randomUUID } from 'node:crypto';
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { generateAgeIdentity } from '../src/io/crypto/age.ts';
+import { generateAgeIdentity } from '#io/crypto/age.ts';
 import {
   isLockingServerInstalled,
   type LockingServer,
   startLockingServer,
-} from '../test/support/emulators/locked-bucket.ts';
-import { REPLICATION_SETTINGS } from '../test/support/postgres/standby.ts';
+} from '#test/support/emulators/locked-bucket.ts';
+import { REPLICATION_SETTINGS } from '#test/support/postgres/standby.ts';
 import type { BenchResult } from './result.ts';
 import {
   BASELINE,

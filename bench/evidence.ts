@@ -2,7 +2,7 @@ import { execFileSync } from 'node:child_process';
 import { globSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { startThrowawayPostgres } from '../src/io/postgres/servers/server.ts';
+import { startThrowawayPostgres } from '#io/postgres/servers/server.ts';
 import type { BenchResult } from './result.ts';
 import { fillCantonDatabase, writeParticipantConfig } from './support/canton-database.ts';
 import { computeMedian, measureInterleaved, measureSeconds } from './support/rounds.ts';

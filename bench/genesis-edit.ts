@@ -1,9 +1,9 @@
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { createKeccak256 } from '../src/protocols/ethereum/blocks/keccak.ts';
-import { startFakeEthereumNode } from '../test/fakes/chain/ethereum-node.ts';
-import { NETWORK } from '../test/support/growth/long-histories.ts';
+import { createKeccak256 } from '#protocols/ethereum/blocks/keccak.ts';
+import { startFakeEthereumNode } from '#test/fakes/chain/ethereum-node.ts';
+import { NETWORK } from '#test/support/growth/long-histories.ts';
 import type { BenchResult } from './result.ts';
 import { measureCommand } from './support/measure-command.ts';
 import { generateSealedBlocks } from './support/sealed-blocks.ts';

@@ -1,11 +1,11 @@
-import { createKeccak256 } from '../src/protocols/ethereum/blocks/keccak.ts';
-import { createBlockVerifier, type OnHeader } from '../src/protocols/ethereum/blocks/verify-blocks.ts';
-import { createHeaderObserver } from '../src/protocols/ethereum/genesis/observe.ts';
-import { readRuleSchedule } from '../src/protocols/ethereum/genesis/schedule.ts';
-import { parseConsensus } from '../src/protocols/ethereum/seals/consensus.ts';
-import { createSealRules } from '../src/protocols/ethereum/seals/seal-check.ts';
-import { createAccount } from '../test/fakes/quorum/accounts.ts';
-import { buildQbftChain } from '../test/support/chain/qbft-chain.ts';
+import { createKeccak256 } from '#protocols/ethereum/blocks/keccak.ts';
+import { createBlockVerifier, type OnHeader } from '#protocols/ethereum/blocks/verify-blocks.ts';
+import { createHeaderObserver } from '#protocols/ethereum/genesis/observe.ts';
+import { readRuleSchedule } from '#protocols/ethereum/genesis/schedule.ts';
+import { parseConsensus } from '#protocols/ethereum/seals/consensus.ts';
+import { createSealRules } from '#protocols/ethereum/seals/seal-check.ts';
+import { createAccount } from '#test/fakes/quorum/accounts.ts';
+import { buildQbftChain } from '#test/support/chain/qbft-chain.ts';
 import type { BenchResult } from './result.ts';
 import { chooseSize } from './support/size.ts';
 

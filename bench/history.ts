@@ -1,10 +1,10 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { planRetention } from '../src/vault/retention/retain.ts';
-import { CountingVault } from '../test/fakes/counting-vault.ts';
-import { NETWORK } from '../test/support/growth/long-histories.ts';
-import { createPruningNode, DAY_MS } from '../test/support/history/node.ts';
+import { CountingVault } from '#test/fakes/counting-vault.ts';
+import { NETWORK } from '#test/support/growth/long-histories.ts';
+import { createPruningNode, DAY_MS } from '#test/support/history/node.ts';
+import { planRetention } from '#vault/retention/retain.ts';
 import type { BenchResult } from './result.ts';
 import { keys, runCli, writeFolderSite } from './support/sites.ts';
 import { chooseSize } from './support/size.ts';

@@ -1,14 +1,14 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { run as look } from '../lambdas/list-members/run.ts';
-import { type Member, MemberId } from '../src/core/members/members.ts';
-import { NetworkName, toInstant } from '../src/core/names.ts';
-import type { Vault } from '../src/core/vault.ts';
-import { readMembers, updateMember } from '../src/vault/members/members.ts';
-import { readBackMemberFiles } from '../src/vault/members/read-back-member.ts';
-import { MemberStore } from '../test/fakes/member-store.ts';
-import { MemoryVault } from '../test/fakes/memory-vault.ts';
-import { deliverOrThrow } from '../test/support/members/deliver-or-throw.ts';
-import { sharedToySigner, ToyHistory } from '../test/support/members/toy-deliveries.ts';
+import { type Member, MemberId } from '#core/members/members.ts';
+import { NetworkName, toInstant } from '#core/names.ts';
+import type { Vault } from '#core/vault.ts';
+import { run as look } from '#lambdas/list-members/run.ts';
+import { MemberStore } from '#test/fakes/member-store.ts';
+import { MemoryVault } from '#test/fakes/memory-vault.ts';
+import { deliverOrThrow } from '#test/support/members/deliver-or-throw.ts';
+import { sharedToySigner, ToyHistory } from '#test/support/members/toy-deliveries.ts';
+import { readMembers, updateMember } from '#vault/members/members.ts';
+import { readBackMemberFiles } from '#vault/members/read-back-member.ts';
 import type { BenchResult } from './result.ts';
 import { chooseSize } from './support/size.ts';
 

@@ -1,10 +1,10 @@
-import { createLockClock } from '../src/aws/s3/bucket-lock.ts';
-import { createLockRenewer } from '../src/aws/s3/locks.ts';
-import { createObjectLockResolver } from '../src/aws/s3/object-lock.ts';
-import { createS3Vault } from '../src/aws/s3/vault.ts';
-import { DEFAULT_LOCK } from '../src/core/storage/object-lock.ts';
-import { mapConcurrent } from '../src/io/async/map-concurrent.ts';
-import { startLockingServer } from '../test/support/emulators/locked-bucket.ts';
+import { createLockClock } from '#aws/s3/bucket-lock.ts';
+import { createLockRenewer } from '#aws/s3/locks.ts';
+import { createObjectLockResolver } from '#aws/s3/object-lock.ts';
+import { createS3Vault } from '#aws/s3/vault.ts';
+import { DEFAULT_LOCK } from '#core/storage/object-lock.ts';
+import { mapConcurrent } from '#io/async/map-concurrent.ts';
+import { startLockingServer } from '#test/support/emulators/locked-bucket.ts';
 import type { BenchResult } from './result.ts';
 import { chooseSize } from './support/size.ts';
 

@@ -4,11 +4,11 @@ import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { generateAgeIdentity } from '../src/io/crypto/age.ts';
-import { generateSigningKeyFile } from '../src/local/keys/key-file-signer.ts';
-import { makeNetwork } from '../test/fakes/multichain/network.ts';
-import { startNode } from '../test/fakes/multichain/node.ts';
-import { readRequestBody, serve } from '../test/support/loopback.ts';
+import { generateAgeIdentity } from '#io/crypto/age.ts';
+import { generateSigningKeyFile } from '#local/keys/key-file-signer.ts';
+import { makeNetwork } from '#test/fakes/multichain/network.ts';
+import { startNode } from '#test/fakes/multichain/node.ts';
+import { readRequestBody, serve } from '#test/support/loopback.ts';
 import type { BenchResult } from './result.ts';
 import { chooseSize } from './support/size.ts';
 

@@ -5,16 +5,16 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { pipeline } from 'node:stream/promises';
-import { ComponentName, Fence, NetworkName, NodeName, Slot } from '../src/core/names.ts';
-import type { Artifact } from '../src/core/sets/receipts.ts';
-import { storeChunks } from '../src/features/backup/capture/chunks.ts';
-import { createAgeDecryption, createAgeEncryption, generateAgeIdentity } from '../src/io/crypto/age.ts';
-import { sha256 } from '../src/io/crypto/digest.ts';
-import { enlargeDiskThreadPool } from '../src/io/threads/disk-threads.ts';
-import { createFolderVault } from '../src/local/folder/folder-vault.ts';
-import { REQUIRED_ENTRIES, splitDataFolderIntoTarChunks } from '../src/protocols/multichain/state/files.ts';
-import { RECORD_PATH, STATE_CONTENT } from '../src/protocols/multichain/state/reading.ts';
-import { openDecodedArtifactStream } from '../src/vault/transfer/artifact.ts';
+import { ComponentName, Fence, NetworkName, NodeName, Slot } from '#core/names.ts';
+import type { Artifact } from '#core/sets/receipts.ts';
+import { storeChunks } from '#features/backup/capture/chunks.ts';
+import { createAgeDecryption, createAgeEncryption, generateAgeIdentity } from '#io/crypto/age.ts';
+import { sha256 } from '#io/crypto/digest.ts';
+import { enlargeDiskThreadPool } from '#io/threads/disk-threads.ts';
+import { createFolderVault } from '#local/folder/folder-vault.ts';
+import { REQUIRED_ENTRIES, splitDataFolderIntoTarChunks } from '#protocols/multichain/state/files.ts';
+import { RECORD_PATH, STATE_CONTENT } from '#protocols/multichain/state/reading.ts';
+import { openDecodedArtifactStream } from '#vault/transfer/artifact.ts';
 import type { BenchResult } from './result.ts';
 import { computeMedian, measureInterleaved, measureSeconds } from './support/rounds.ts';
 import { chooseSize } from './support/size.ts';
@@ -90,7 +90,7 @@ async function assertSameAsFolder(archive: AsyncIterable<Uint8Array>, data: stri
 
 /** Backs up a mock replica that stops and starts as a real process, and describes how long it was down. */
 async function measureReplicaDowntime(): Promise<string> {
-  const { startReplicaFixture } = await import('../test/support/multichain-replica.ts');
+  const { startReplicaFixture } = await import('#test/support/multichain-replica.ts');
   await using fixture = await startReplicaFixture(randomFillSync(Buffer.alloc(chooseSize(64, 1) * 2 ** 20)));
   const { set } = await fixture.json('backup');
   const { signed } = (await fixture.json('show', String(set))) as { signed: { facts: Record<string, string> } };

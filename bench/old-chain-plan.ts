@@ -1,8 +1,8 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { startFakeEthereumNode } from '../test/fakes/chain/ethereum-node.ts';
-import { CountingVault } from '../test/fakes/counting-vault.ts';
+import { startFakeEthereumNode } from '#test/fakes/chain/ethereum-node.ts';
+import { CountingVault } from '#test/fakes/counting-vault.ts';
 import type { BenchResult } from './result.ts';
 import { startBucketServer } from './support/bucket-server.ts';
 import { measureCommand } from './support/measure-command.ts';

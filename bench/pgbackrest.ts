@@ -13,8 +13,8 @@ import {
 import { loadavg, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { RestorePlan } from '../src/core/restore/plan.ts';
-import { startThrowawayPostgres, type ThrowawayPostgres } from '../src/io/postgres/servers/server.ts';
+import { RestorePlan } from '#core/restore/plan.ts';
+import { startThrowawayPostgres, type ThrowawayPostgres } from '#io/postgres/servers/server.ts';
 import type { BenchResult } from './result.ts';
 import { fillCantonDatabase, growCantonDatabase, writeParticipantConfig } from './support/canton-database.ts';
 import { computeMedian, measureInterleaved, measureSeconds } from './support/rounds.ts';

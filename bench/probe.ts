@@ -1,10 +1,10 @@
 import { execFileSync } from 'node:child_process';
 import { join } from 'node:path';
-import { bundleSteps } from '../lib/bundler.ts';
-import type { DatabaseReader, ProbedNode } from '../src/core/aws/probe.ts';
-import { createDirectReader } from '../src/protocols/readers/database-reader.ts';
-import { getProtocol } from '../src/protocols/step-protocols.ts';
-import { openProbeInProcess, startProbedServer } from '../test/support/snapshots/probe.ts';
+import type { DatabaseReader, ProbedNode } from '#core/aws/probe.ts';
+import { bundleSteps } from '#lib/bundler.ts';
+import { createDirectReader } from '#protocols/readers/database-reader.ts';
+import { getProtocol } from '#protocols/step-protocols.ts';
+import { openProbeInProcess, startProbedServer } from '#test/support/snapshots/probe.ts';
 import type { BenchResult } from './result.ts';
 import { computeMedian } from './support/rounds.ts';
 import { chooseSize } from './support/size.ts';

@@ -1,7 +1,7 @@
-import { chooseConsistentRestoreStates } from '../src/core/restore/choose-states.ts';
-import type { Part, State } from '../src/core/restore/fit.ts';
-import type { Counter } from '../src/core/sets/positions.ts';
-import { canton } from '../src/protocols/canton/canton.ts';
+import { chooseConsistentRestoreStates } from '#core/restore/choose-states.ts';
+import type { Part, State } from '#core/restore/fit.ts';
+import type { Counter } from '#core/sets/positions.ts';
+import { canton } from '#protocols/canton/canton.ts';
 import type { BenchResult } from './result.ts';
 import { chooseSize } from './support/size.ts';
 

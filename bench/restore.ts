@@ -1,11 +1,11 @@
 import { globSync, readFileSync, rmSync, statSync } from 'node:fs';
 import { join } from 'node:path';
-import { RestoreEntry } from '../src/core/restore/restore-log.ts';
-import { chooseJobs } from '../src/io/postgres/servers/capacity.ts';
-import type { ThrowawayPostgres } from '../src/io/postgres/servers/server.ts';
-import { createFolderVault } from '../src/local/folder/folder-vault.ts';
-import { CountingVault } from '../test/fakes/counting-vault.ts';
-import { startOutageProxy } from '../test/support/outage-proxy.ts';
+import { RestoreEntry } from '#core/restore/restore-log.ts';
+import { chooseJobs } from '#io/postgres/servers/capacity.ts';
+import type { ThrowawayPostgres } from '#io/postgres/servers/server.ts';
+import { createFolderVault } from '#local/folder/folder-vault.ts';
+import { CountingVault } from '#test/fakes/counting-vault.ts';
+import { startOutageProxy } from '#test/support/outage-proxy.ts';
 import type { BenchResult } from './result.ts';
 import { startBucketServer } from './support/bucket-server.ts';
 import {

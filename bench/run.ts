@@ -1,5 +1,5 @@
 import { globSync } from 'node:fs';
-import { LedgerholdError } from '../src/core/errors.ts';
+import { LedgerholdError } from '#core/errors.ts';
 import type { BenchResult } from './result.ts';
 import { CannotRun, listMissingPrograms } from './support/requirements.ts';
 

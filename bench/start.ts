@@ -1,8 +1,8 @@
 import { spawnSync } from 'node:child_process';
 import { mkdtempSync } from 'node:fs';
 import { join } from 'node:path';
-import { PROGRAM } from '../test/support/console/program.ts';
-import { buildToyVault, writeToyFolder } from '../test/support/console/toy-vault.ts';
+import { PROGRAM } from '#test/support/console/program.ts';
+import { buildToyVault, writeToyFolder } from '#test/support/console/toy-vault.ts';
 import type { BenchResult } from './result.ts';
 import { computeMedian, measureInterleaved, measureSeconds } from './support/rounds.ts';
 import { chooseSize } from './support/size.ts';

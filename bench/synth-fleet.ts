@@ -2,7 +2,7 @@ import { spawnSync } from 'node:child_process';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { buildFleetDocument } from '../test/support/fleet/config.ts';
+import { buildFleetDocument } from '#test/support/fleet/config.ts';
 import type { BenchResult } from './result.ts';
 import { chooseSize } from './support/size.ts';
 

@@ -1,8 +1,8 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { createBackupRuntime } from '../src/features/backup/runtime/backup.ts';
-import { MemoryVault } from '../test/fakes/memory-vault.ts';
-import { buildToyRun, createToySteps, generateKeys, toyProtocol } from '../test/support/sets/toy-sets.ts';
+import { createBackupRuntime } from '#features/backup/runtime/backup.ts';
+import { MemoryVault } from '#test/fakes/memory-vault.ts';
+import { buildToyRun, createToySteps, generateKeys, toyProtocol } from '#test/support/sets/toy-sets.ts';
 import type { BenchResult } from './result.ts';
 import { computeMedian } from './support/rounds.ts';
 import { chooseSize } from './support/size.ts';

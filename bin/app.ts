@@ -1,9 +1,9 @@
 import { existsSync } from 'node:fs';
 import { App, Validations } from 'aws-cdk-lib';
 import { AwsSolutionsChecks } from 'cdk-nag';
-import { withConfigFile } from '../lib/app/read-config.ts';
-import { createAllStacks } from '../lib/stacks/all-stacks.ts';
-import { LedgerholdError } from '../src/core/errors.ts';
+import { LedgerholdError } from '#core/errors.ts';
+import { withConfigFile } from '#lib/app/read-config.ts';
+import { createAllStacks } from '#lib/stacks/all-stacks.ts';
 
 const app = new App();
 
@@ -16,7 +16,7 @@ try {
   if (file !== undefined && trial === undefined) {
     withConfigFile(file, (config, document) => createAllStacks(app, config, document));
   } else {
-    const { TrialStack } = await import('../lib/trial/stack.ts');
+    const { TrialStack } = await import('#lib/trial/stack.ts');
     const account = /^\d{12}$/.exec(trial ?? '')?.[0] ?? process.env['CDK_DEFAULT_ACCOUNT'];
     new TrialStack(app, {
       account,

@@ -1,15 +1,15 @@
 import { readFileSync } from 'node:fs';
 import { isatty } from 'node:tty';
-import { createAsk } from '../src/cli/ask.ts';
-import { type ExitCode, SIGNAL_CODES } from '../src/cli/exit-codes.ts';
-import { runCommandLine } from '../src/cli/run.ts';
-import { muteSqliteWarning } from '../src/cli/sqlite-warning.ts';
-import { getErrorMessage } from '../src/core/errors.ts';
-import type { TerminationSignal } from '../src/features/shared/errors/interrupted.ts';
-import { hasProxyVariable } from '../src/io/http/proxy.ts';
-import { createFlushableOutput } from '../src/io/streams/output.ts';
-import { enlargeDiskThreadPool } from '../src/io/threads/disk-threads.ts';
-import { endProcess, exitWithoutWaitingForThreads } from '../src/io/threads/stuck-calls.ts';
+import { createAsk } from '#cli/ask.ts';
+import { type ExitCode, SIGNAL_CODES } from '#cli/exit-codes.ts';
+import { runCommandLine } from '#cli/run.ts';
+import { muteSqliteWarning } from '#cli/sqlite-warning.ts';
+import { getErrorMessage } from '#core/errors.ts';
+import type { TerminationSignal } from '#features/shared/errors/interrupted.ts';
+import { hasProxyVariable } from '#io/http/proxy.ts';
+import { createFlushableOutput } from '#io/streams/output.ts';
+import { enlargeDiskThreadPool } from '#io/threads/disk-threads.ts';
+import { endProcess, exitWithoutWaitingForThreads } from '#io/threads/stuck-calls.ts';
 
 const { version } = JSON.parse(readFileSync(new URL('../package.json', import.meta.url), 'utf8')) as {
   readonly version: string;
@@ -50,7 +50,7 @@ async function flushAndExit(exitCode: ExitCode): Promise<void> {
 /** An unreadable bundle is only a warning, because most commands do not call AWS. */
 async function applyCaBundle(file: string): Promise<void> {
   try {
-    (await import('../src/aws/clients/request-handler.ts')).trustCaBundle(file);
+    (await import('#aws/clients/request-handler.ts')).trustCaBundle(file);
   } catch (error) {
     stderr.write(`warning: AWS_CA_BUNDLE is ignored: ${getErrorMessage(error)}\n`);
   }
@@ -60,8 +60,7 @@ async function main(): Promise<ExitCode> {
   enlargeDiskThreadPool(process.env);
   muteSqliteWarning();
   // Imported only if a proxy is set, because it loads part of the AWS SDK.
-  if (hasProxyVariable(process.env))
-    (await import('../src/aws/clients/proxy-handler.ts')).configureProxyFromEnv(process.env);
+  if (hasProxyVariable(process.env)) (await import('#aws/clients/proxy-handler.ts')).configureProxyFromEnv(process.env);
   if (process.env['AWS_CA_BUNDLE']) await applyCaBundle(process.env['AWS_CA_BUNDLE']);
   return runCommandLine(process.argv.slice(2), {
     version,

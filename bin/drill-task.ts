@@ -1,11 +1,11 @@
 import { resolve } from 'node:path';
-import { DrillOrder } from '../src/core/drills/task.ts';
-import { runDrillTask, runOldestTestTask } from '../src/features/restore/drill/fargate-task.ts';
-import type { BaseContext } from '../src/features/shared/context.ts';
-import { describeError } from '../src/features/shared/errors/describe-error.ts';
-import { Interrupted } from '../src/features/shared/errors/interrupted.ts';
-import { createFlushableOutput } from '../src/io/streams/output.ts';
-import { endProcess } from '../src/io/threads/stuck-calls.ts';
+import { DrillOrder } from '#core/drills/task.ts';
+import { runDrillTask, runOldestTestTask } from '#features/restore/drill/fargate-task.ts';
+import type { BaseContext } from '#features/shared/context.ts';
+import { describeError } from '#features/shared/errors/describe-error.ts';
+import { Interrupted } from '#features/shared/errors/interrupted.ts';
+import { createFlushableOutput } from '#io/streams/output.ts';
+import { endProcess } from '#io/threads/stuck-calls.ts';
 
 const abort = new AbortController();
 process.on('SIGTERM', () => abort.abort(new Interrupted('SIGTERM')));

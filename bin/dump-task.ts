@@ -1,8 +1,8 @@
-import { getExitCode, SIGNAL_CODES } from '../src/cli/exit-codes.ts';
-import { runDumpTask } from '../src/features/backup/aws/dump-task.ts';
-import { Interrupted, type TerminationSignal } from '../src/features/shared/errors/interrupted.ts';
-import { createFlushableOutput } from '../src/io/streams/output.ts';
-import { endProcess } from '../src/io/threads/stuck-calls.ts';
+import { getExitCode, SIGNAL_CODES } from '#cli/exit-codes.ts';
+import { runDumpTask } from '#features/backup/aws/dump-task.ts';
+import { Interrupted, type TerminationSignal } from '#features/shared/errors/interrupted.ts';
+import { createFlushableOutput } from '#io/streams/output.ts';
+import { endProcess } from '#io/threads/stuck-calls.ts';
 
 // ECS stops a task with SIGTERM, and kills it 30 s later.
 const abort = new AbortController();

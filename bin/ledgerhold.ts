@@ -1,6 +1,6 @@
 // Prepares Node.js to load the command line quickly, and then loads it. The command line itself is cli.ts.
 import { readFileSync } from 'node:fs';
-import { cacheCompiledCode, findQuickCommand, resolveChunksDirectly } from '../src/cli/fast-start.ts';
+import { cacheCompiledCode, findQuickCommand, resolveChunksDirectly } from '#cli/fast-start.ts';
 
 const { engines } = JSON.parse(readFileSync(new URL('../package.json', import.meta.url), 'utf8')) as {
   readonly engines: { readonly node: string };

@@ -1,7 +1,7 @@
-import { serve } from '../lambdas/serve.ts';
-import { advanceRecovery } from '../src/core/restore/workflow.ts';
-import { assessBeforeRestore } from '../src/features/checks/restore-plan.ts';
-import { invokeRecovery } from '../src/features/restore/run/workflow/invoke.ts';
+import { advanceRecovery } from '#core/restore/workflow.ts';
+import { assessBeforeRestore } from '#features/checks/restore-plan.ts';
+import { invokeRecovery } from '#features/restore/run/workflow/invoke.ts';
+import { serve } from '#lambdas/serve.ts';
 
 export const handler = serve(advanceRecovery, invokeRecovery, ({ STACK_NAME }, journal) => ({
   stack: STACK_NAME,

@@ -1,9 +1,9 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import * as z from 'zod';
-import { defineError } from '../src/core/errors.ts';
-import { describeSchemaError } from '../src/core/parsing/schema-error.ts';
-import { type AnyStep, SETTINGS_FILE, type SettingsOf, SettingsPointer } from '../src/core/step.ts';
+import { defineError } from '#core/errors.ts';
+import { describeSchemaError } from '#core/parsing/schema-error.ts';
+import { type AnyStep, SETTINGS_FILE, type SettingsOf, SettingsPointer } from '#core/step.ts';
 
 export const SettingsUnreadable = defineError('SettingsUnreadable', 'usage');
 

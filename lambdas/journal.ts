@@ -1,7 +1,7 @@
 import { Logger } from '@aws-lambda-powertools/logger';
-import { findDenial } from '../src/core/aws/denial.ts';
-import { LedgerholdError } from '../src/core/errors.ts';
-import type { Journal } from '../src/core/ports.ts';
+import { findDenial } from '#core/aws/denial.ts';
+import { LedgerholdError } from '#core/errors.ts';
+import type { Journal } from '#core/ports.ts';
 
 /** Logs one line of JSON for each event, so that CloudWatch Logs Insights can search its fields. */
 export function createPowertoolsJournal(): Journal {

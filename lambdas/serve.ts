@@ -1,7 +1,7 @@
-import { findDenial } from '../src/core/aws/denial.ts';
-import { appendRemedy } from '../src/core/aws/executions.ts';
-import { defineError, LedgerholdError } from '../src/core/errors.ts';
-import type { Journal, LogFields } from '../src/core/ports.ts';
+import { findDenial } from '#core/aws/denial.ts';
+import { appendRemedy } from '#core/aws/executions.ts';
+import { defineError, LedgerholdError } from '#core/errors.ts';
+import type { Journal, LogFields } from '#core/ports.ts';
 import {
   type AnyStep,
   type EnvOf,
@@ -11,8 +11,8 @@ import {
   parseStepInput,
   parseStepOutput,
   type SettingsOf,
-} from '../src/core/step.ts';
-import { withRetryLimits } from '../src/io/async/retry-limits.ts';
+} from '#core/step.ts';
+import { withRetryLimits } from '#io/async/retry-limits.ts';
 import { readBundledSettings } from './bundled-settings.ts';
 import { createPowertoolsJournal } from './journal.ts';
 

@@ -1,10 +1,10 @@
-import type { S3VaultOptions } from '../src/aws/s3/bucket.ts';
-import { createS3Client } from '../src/aws/s3/client.ts';
-import { createObjectLockResolver } from '../src/aws/s3/object-lock.ts';
-import { createS3Vault } from '../src/aws/s3/vault.ts';
-import { LockPolicy } from '../src/core/storage/object-lock.ts';
-import { parseEncryption } from '../src/core/storage/server-side-encryption.ts';
-import type { LeasePorts } from '../src/vault/records/leases.ts';
+import type { S3VaultOptions } from '#aws/s3/bucket.ts';
+import { createS3Client } from '#aws/s3/client.ts';
+import { createObjectLockResolver } from '#aws/s3/object-lock.ts';
+import { createS3Vault } from '#aws/s3/vault.ts';
+import { LockPolicy } from '#core/storage/object-lock.ts';
+import { parseEncryption } from '#core/storage/server-side-encryption.ts';
+import type { LeasePorts } from '#vault/records/leases.ts';
 
 /** `VAULT_LOCK`: how objects are locked, as JSON. Absent for steps that write only leases. */
 type VaultEnv = Readonly<Record<'VAULT_BUCKET' | 'VAULT_PREFIX' | 'VAULT_ACCOUNT', string>> & {

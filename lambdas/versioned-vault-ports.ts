@@ -1,4 +1,4 @@
-import { createS3Versions } from '../src/aws/s3/versions.ts';
+import { createS3Versions } from '#aws/s3/versions.ts';
 import { buildVaultOptions, createVaultPorts } from './vault-ports.ts';
 
 /** Separate from `createVaultPorts`, so that the Lambdas that need no versions stay small. */

@@ -1,10 +1,10 @@
 import { execFileSync } from 'node:child_process';
 import { cpSync, existsSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { toCanonicalBytes } from '../src/core/canonical.ts';
-import { advanceRecovery } from '../src/core/restore/workflow.ts';
-import { SETTINGS_FILE } from '../src/core/step.ts';
-import { sha256 } from '../src/io/crypto/digest.ts';
+import { toCanonicalBytes } from '#core/canonical.ts';
+import { advanceRecovery } from '#core/restore/workflow.ts';
+import { SETTINGS_FILE } from '#core/step.ts';
+import { sha256 } from '#io/crypto/digest.ts';
 
 const ROOT = join(import.meta.dirname, '..');
 

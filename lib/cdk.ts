@@ -21,9 +21,9 @@ import { buildBackupProps, buildChainProps, type GroupProps } from './stacks/bac
 import { GroupBackup } from './stacks/group-backup.ts';
 import { listUnusedKeyRemarks } from './stacks/unused-keys.ts';
 
-export type { VpcPlacement as VpcPlace } from '../src/config/nodes.ts';
-export type { BackupNode } from '../src/config/sets/backup-nodes.ts';
-export type { CaptureSources } from '../src/core/aws/capture-sources.ts';
+export type { VpcPlacement as VpcPlace } from '#config/nodes.ts';
+export type { BackupNode } from '#config/sets/backup-nodes.ts';
+export type { CaptureSources } from '#core/aws/capture-sources.ts';
 export type { Listeners } from './alarms/topics.ts';
 export { Watch } from './alarms/watch.ts';
 export type { ChainBackupProps } from './chain/backup.ts';

@@ -1,4 +1,4 @@
-import { defineError } from '../src/core/errors.ts';
+import { defineError } from '#core/errors.ts';
 
 /** The props of `Ledgerhold` name something that cannot work. */
 export const PropsInvalid = defineError('PropsInvalid', 'usage');

@@ -1,9 +1,9 @@
 import { chmod, readdir, rm } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import { type BuildOptions, build, type Metafile, type Plugin } from 'esbuild';
-import { listStepNames } from '../lib/bundle-step.ts';
-import { bundleRecoveryLambda, bundleSteps, bundleTaskProgram, COPY_WORKER } from '../lib/bundler.ts';
-import { QUICK_COMMANDS } from '../src/cli/fast-start.ts';
+import { QUICK_COMMANDS } from '#cli/fast-start.ts';
+import { listStepNames } from '#lib/bundle-step.ts';
+import { bundleRecoveryLambda, bundleSteps, bundleTaskProgram, COPY_WORKER } from '#lib/bundler.ts';
 import { writeCdkTypes } from './cdk-types.ts';
 
 const root = resolve(import.meta.dirname, '..');

@@ -7,8 +7,8 @@ import {
   type AwsRule,
   countNodeAlarms,
   getRunbookPath,
-} from '../src/core/alarms/alarms.ts';
-import { GAUGES, NAMESPACE } from '../src/core/alarms/gauges.ts';
+} from '#core/alarms/alarms.ts';
+import { GAUGES, NAMESPACE } from '#core/alarms/gauges.ts';
 
 /** Renders `docs/alarms.md` from the alarm definitions. */
 export function renderAlarmsPage(): string {

@@ -1,9 +1,9 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import * as z from 'zod';
-import { API_ERROR_STATUSES, FaultBody, ROUTES, type Route } from '../src/core/members/api.ts';
-import { MemberId } from '../src/core/members/members.ts';
-import { NodeName } from '../src/core/names.ts';
+import { API_ERROR_STATUSES, FaultBody, ROUTES, type Route } from '#core/members/api.ts';
+import { MemberId } from '#core/members/members.ts';
+import { NodeName } from '#core/names.ts';
 
 /** Builds the OpenAPI 3.1 document from the same schemas that validate requests and responses. */
 export function buildOpenApi(): object {

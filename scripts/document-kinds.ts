@@ -1,7 +1,7 @@
 import { readFileSync, writeFileSync } from 'node:fs';
-import type { BackupKind } from '../src/core/kinds/kind.ts';
-import { BACKUP_KINDS } from '../src/core/kinds/kinds.ts';
-import * as protocols from '../src/protocols/lists/protocols.ts';
+import type { BackupKind } from '#core/kinds/kind.ts';
+import { BACKUP_KINDS } from '#core/kinds/kinds.ts';
+import * as protocols from '#protocols/lists/protocols.ts';
 
 export const KINDS_PAGE = new URL('../docs/kinds.md', import.meta.url);
 

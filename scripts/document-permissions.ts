@@ -1,9 +1,9 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { App, Stack } from 'aws-cdk-lib';
-import { withConfigFile } from '../lib/app/read-config.ts';
-import { createAllStacks } from '../lib/stacks/all-stacks.ts';
-import { UNBUNDLED } from '../lib/steps/step-lambda.ts';
+import { withConfigFile } from '#lib/app/read-config.ts';
+import { createAllStacks } from '#lib/stacks/all-stacks.ts';
+import { UNBUNDLED } from '#lib/steps/step-lambda.ts';
 import { listRolePermissions, mapPathsByLogicalId, type RolePermissions, type Statement } from './role-permissions.ts';
 
 const ROOT = join(import.meta.dirname, '..');

@@ -1,6 +1,6 @@
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import type { AllowedMachine, AslState, States } from '../src/core/aws/allowed-asl.ts';
+import type { AllowedMachine, AslState, States } from '#core/aws/allowed-asl.ts';
 
 const FOLDER = join(import.meta.dirname, '../spec/workflows');
 

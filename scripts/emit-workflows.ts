@@ -1,17 +1,17 @@
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { App, Stack } from 'aws-cdk-lib';
-import { buildChainAccess } from '../lib/chain/access.ts';
-import { ChainSteps } from '../lib/chain/steps.ts';
-import { createChainWorkflow } from '../lib/chain/workflow.ts';
-import { SecondVault } from '../lib/copies/second-vault.ts';
-import { Drills } from '../lib/drills/drills.ts';
-import { Delivery } from '../lib/members/delivery.ts';
-import { LedgerBackup } from '../lib/sets/ledger-backup.ts';
-import { Retention } from '../lib/sets/retention.ts';
-import { UNBUNDLED } from '../lib/steps/step-lambda.ts';
-import { extractDefinitionWithStepNames } from '../lib/steps/workflow-definition.ts';
-import { NetworkName } from '../src/core/names.ts';
+import { NetworkName } from '#core/names.ts';
+import { buildChainAccess } from '#lib/chain/access.ts';
+import { ChainSteps } from '#lib/chain/steps.ts';
+import { createChainWorkflow } from '#lib/chain/workflow.ts';
+import { SecondVault } from '#lib/copies/second-vault.ts';
+import { Drills } from '#lib/drills/drills.ts';
+import { Delivery } from '#lib/members/delivery.ts';
+import { LedgerBackup } from '#lib/sets/ledger-backup.ts';
+import { Retention } from '#lib/sets/retention.ts';
+import { UNBUNDLED } from '#lib/steps/step-lambda.ts';
+import { extractDefinitionWithStepNames } from '#lib/steps/workflow-definition.ts';
 
 /** Builds all workflow definitions, by name. They do not depend on the config, so placeholder values suffice. */
 export function buildWorkflowDefinitions() {

@@ -1,9 +1,9 @@
 import { writeFileSync } from 'node:fs';
 import type { Command } from 'commander';
-import { OLD_COMMANDS } from '../src/cli/commands.ts';
-import { EXIT_CODES, WORST_FIRST } from '../src/cli/exit-codes.ts';
-import { getCommandPath, listVisibleCommands } from '../src/cli/help/help.ts';
-import { createProgram, loadCommand } from '../src/cli/program.ts';
+import { OLD_COMMANDS } from '#cli/commands.ts';
+import { EXIT_CODES, WORST_FIRST } from '#cli/exit-codes.ts';
+import { getCommandPath, listVisibleCommands } from '#cli/help/help.ts';
+import { createProgram, loadCommand } from '#cli/program.ts';
 
 const nullStream = { write: () => {} };
 

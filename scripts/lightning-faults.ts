@@ -1,5 +1,5 @@
 import { parseArgs } from 'node:util';
-import { FaultSimulation } from '../test/fakes/lightning/faults.ts';
+import { FaultSimulation } from '#test/fakes/lightning/faults.ts';
 
 /** Number of faults injected into one node, before its state is restored and the next run begins. */
 const FAULTS_PER_RUN = 200;

@@ -1,6 +1,6 @@
 import { globSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import type { ErrorKind } from '../src/core/errors.ts';
+import type { ErrorKind } from '#core/errors.ts';
 
 const ROOT = join(import.meta.dirname, '..');
 

@@ -1,5 +1,5 @@
 import { writeFileSync } from 'node:fs';
-import { ledgers } from '../src/protocols/ledgers.ts';
+import { ledgers } from '#protocols/ledgers.ts';
 
 const HEAD = '// Written by `npm run generate` from src/protocols/ledgers.ts.\n';
 

@@ -1,7 +1,7 @@
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import * as z from 'zod';
-import { ErrorJson } from '../src/features/shared/errors/error-json.ts';
+import { ErrorJson } from '#features/shared/errors/error-json.ts';
 import * as commandResults from './result-schemas.ts';
 
 type Schema = z.core.JSONSchema.JSONSchema;

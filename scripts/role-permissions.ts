@@ -1,7 +1,7 @@
 import { type App, CfnElement, Stack } from 'aws-cdk-lib';
 import { CfnManagedPolicy, CfnPolicy, CfnRole, PolicyStatement, Role } from 'aws-cdk-lib/aws-iam';
 import type { IConstruct } from 'constructs';
-import { type Grant, getRecordedGrants, getRecordedPermissionReasons } from '../lib/permissions/grants.ts';
+import { type Grant, getRecordedGrants, getRecordedPermissionReasons } from '#lib/permissions/grants.ts';
 
 /** An IAM policy statement from a template. Values known only at deploy time are intrinsic functions. */
 export interface Statement {

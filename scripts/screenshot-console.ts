@@ -3,13 +3,13 @@ import { once } from 'node:events';
 import { appendFile, chmod, mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { type CliContext, DEFAULT_CONFIG } from '../src/cli/command.ts';
-import { runPastDays } from '../src/cli/demo/history.ts';
-import { DEMO_FILES, DEMO_FOLDER, type DemoSetup, startDemo } from '../src/cli/demo/setup.ts';
-import { createScreen } from '../src/cli/render/screen.ts';
-import { RESTORE_TESTS_LINE } from '../src/config/restore/restore-tests.ts';
-import { launchChromium, openConsolePage } from '../test/support/console/browser.ts';
-import { PROGRAM, startConsoleProgram } from '../test/support/console/program.ts';
+import { type CliContext, DEFAULT_CONFIG } from '#cli/command.ts';
+import { runPastDays } from '#cli/demo/history.ts';
+import { DEMO_FILES, DEMO_FOLDER, type DemoSetup, startDemo } from '#cli/demo/setup.ts';
+import { createScreen } from '#cli/render/screen.ts';
+import { RESTORE_TESTS_LINE } from '#config/restore/restore-tests.ts';
+import { launchChromium, openConsolePage } from '#test/support/console/browser.ts';
+import { PROGRAM, startConsoleProgram } from '#test/support/console/program.ts';
 
 // Makes the README's pictures. The demo's toy nodes keep running under `serve`, so the console shows a healthy network.
 // Needs `npm run build`, PostgreSQL, geth on PATH, and Chromium.

@@ -1,6 +1,6 @@
 // Simulates scenarios: `node scripts/simulate.ts [COUNT] [FIRST_SEED]`. `SEED=7` repeats one, with the product's log.
 import { availableParallelism } from 'node:os';
-import { formatFailure, startSimulator } from '../test/support/simulation/run.ts';
+import { formatFailure, startSimulator } from '#test/support/simulation/run.ts';
 
 const MAX_PRINTED_FAILURES = 3;
 

@@ -10,12 +10,12 @@ import {
   waitUntilDBInstanceAvailable,
 } from '@aws-sdk/client-rds';
 import { AssumeRoleCommand, STSClient } from '@aws-sdk/client-sts';
-import { extractCredentials } from '../src/aws/clients/assumed-role.ts';
-import { getSnapshotPrefix } from '../src/core/aws/deployed-names.ts';
-import { getCopyRequestTime } from '../src/core/copies/copies.ts';
-import { buildNewName } from '../src/core/restore/rds-names.ts';
-import { MAX_STALL_SECONDS } from '../src/core/snapshots/rds.ts';
-import { sha256 } from '../src/io/crypto/digest.ts';
+import { extractCredentials } from '#aws/clients/assumed-role.ts';
+import { getSnapshotPrefix } from '#core/aws/deployed-names.ts';
+import { getCopyRequestTime } from '#core/copies/copies.ts';
+import { buildNewName } from '#core/restore/rds-names.ts';
+import { MAX_STALL_SECONDS } from '#core/snapshots/rds.ts';
+import { sha256 } from '#io/crypto/digest.ts';
 
 export interface DeploymentDeps {
   readonly account: string;

@@ -4,11 +4,11 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { parse } from 'yaml';
-import { waitForResult } from '../test/support/cli/fixture.ts';
-import { CHART, renderChart } from '../test/support/deploy/chart.ts';
-import { type Cluster, startContainer, startPod } from '../test/support/deploy/container.ts';
-import { ROOT } from '../test/support/deploy/tools.ts';
-import { connectPostgres, type DemoNetwork, startPostgresDemoNetwork } from '../test/support/sets/demo-network.ts';
+import { waitForResult } from '#test/support/cli/fixture.ts';
+import { CHART, renderChart } from '#test/support/deploy/chart.ts';
+import { type Cluster, startContainer, startPod } from '#test/support/deploy/container.ts';
+import { ROOT } from '#test/support/deploy/tools.ts';
+import { connectPostgres, type DemoNetwork, startPostgresDemoNetwork } from '#test/support/sets/demo-network.ts';
 
 const USAGE = `node scripts/try-image.ts --base IMAGE [--postgres VERSIONS]
 

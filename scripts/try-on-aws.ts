@@ -30,14 +30,14 @@ import {
   UploadPartCopyCommand,
 } from '@aws-sdk/client-s3';
 import { AssumeRoleCommand, GetCallerIdentityCommand, STSClient } from '@aws-sdk/client-sts';
-import { extractCredentials } from '../src/aws/clients/assumed-role.ts';
-import { createS3Destination } from '../src/aws/members/s3-destination.ts';
-import { createMemberS3Client, createS3Client } from '../src/aws/s3/client.ts';
-import { getHttpStatus } from '../src/aws/s3/errors.ts';
-import { getRegionPartition } from '../src/core/aws/partitions.ts';
-import { buildMemberBucketPolicy } from '../src/core/members/policy.ts';
-import { getMemberPrefix } from '../src/core/names.ts';
-import { sha256 } from '../src/io/crypto/digest.ts';
+import { extractCredentials } from '#aws/clients/assumed-role.ts';
+import { createS3Destination } from '#aws/members/s3-destination.ts';
+import { createMemberS3Client, createS3Client } from '#aws/s3/client.ts';
+import { getHttpStatus } from '#aws/s3/errors.ts';
+import { getRegionPartition } from '#core/aws/partitions.ts';
+import { buildMemberBucketPolicy } from '#core/members/policy.ts';
+import { getMemberPrefix } from '#core/names.ts';
+import { sha256 } from '#io/crypto/digest.ts';
 import { DEPLOYMENT_CLAIMS, type DeploymentDeps, NOT_TRIED } from './try-deployment.ts';
 import { RENAME_CLAIMS } from './try-renames.ts';
 

@@ -4,10 +4,10 @@ import {
   paginateDescribeDBInstances,
   paginateDescribeDBProxies,
 } from '@aws-sdk/client-rds';
-import { toTagRecord } from '../src/aws/snapshots/describe.ts';
-import { RESTORED_NODE_TAG } from '../src/core/restore/rds.ts';
-import { buildOldName } from '../src/core/restore/rds-names.ts';
-import { sha256 } from '../src/io/crypto/digest.ts';
+import { toTagRecord } from '#aws/snapshots/describe.ts';
+import { RESTORED_NODE_TAG } from '#core/restore/rds.ts';
+import { buildOldName } from '#core/restore/rds-names.ts';
+import { sha256 } from '#io/crypto/digest.ts';
 import { type DeploymentDeps, NOT_TRIED } from './try-deployment.ts';
 
 type Swap = Readonly<Record<'old' | 'restored', DBInstance>>;

@@ -2,15 +2,15 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { CreateBucketCommand } from '@aws-sdk/client-s3';
-import { createS3Client } from '../../src/aws/s3/client.ts';
-import { generateAgeIdentity } from '../../src/io/crypto/age.ts';
+import { createS3Client } from '#aws/s3/client.ts';
+import { generateAgeIdentity } from '#io/crypto/age.ts';
 import {
   LARGE_CHANGES,
   MeasuredNode,
   type MeasuredNodeOptions,
   readMemory,
-} from '../../test/fakes/lightning/measured-node.ts';
-import { findVersitygw, startVersitygw } from '../../test/support/emulators/versitygw.ts';
+} from '#test/fakes/lightning/measured-node.ts';
+import { findVersitygw, startVersitygw } from '#test/support/emulators/versitygw.ts';
 import type { BenchResult } from '../result.ts';
 import { computePercentile } from '../support/lightning.ts';
 import { chooseSize } from '../support/size.ts';

@@ -4,7 +4,7 @@ import { createServer, type IncomingMessage, type ServerResponse } from 'node:ht
 import type { AddressInfo } from 'node:net';
 import { buffer } from 'node:stream/consumers';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { type CountingVault, KEYS_PER_PAGE } from '../../test/fakes/counting-vault.ts';
+import { type CountingVault, KEYS_PER_PAGE } from '#test/fakes/counting-vault.ts';
 
 /** A bucket whose name starts with this lists versions. */
 export const VERSIONED = 'versioned-';

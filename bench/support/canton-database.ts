@@ -2,8 +2,8 @@ import { execFileSync } from 'node:child_process';
 import { generateKeyPairSync } from 'node:crypto';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { generateAgeIdentity } from '../../src/io/crypto/age.ts';
-import { SCHEMA } from '../../test/support/restore/toy-synchronizer.ts';
+import { generateAgeIdentity } from '#io/crypto/age.ts';
+import { SCHEMA } from '#test/support/restore/toy-synchronizer.ts';
 
 /**
  * Shaped like a real participant, with about 120 tables and 200 indexes. Twelve tables grow with every transaction:

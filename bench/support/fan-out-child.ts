@@ -1,8 +1,8 @@
 import { link, mkdir, open, readFile, unlink } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import pLimit from 'p-limit';
-import { enlargeDiskThreadPool } from '../../src/io/threads/disk-threads.ts';
-import { createFolderVault } from '../../src/local/folder/folder-vault.ts';
+import { enlargeDiskThreadPool } from '#io/threads/disk-threads.ts';
+import { createFolderVault } from '#local/folder/folder-vault.ts';
 import { MemberFolders, SHARED } from './member-folders.ts';
 import { measureSeconds } from './rounds.ts';
 

@@ -5,7 +5,7 @@ import {
   buildPartyId,
   createEmptyParticipant,
   startLedgerApi,
-} from '../../test/fakes/canton/ledger-api.ts';
+} from '#test/fakes/canton/ledger-api.ts';
 
 /** Serves a mock Ledger API with `argv[2]` parties, each with a user and rights, and sends its origin to the parent. */
 const state = createEmptyParticipant();

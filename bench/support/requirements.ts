@@ -1,8 +1,8 @@
 import { existsSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { delimiter, join } from 'node:path';
-import { findEmulatorBin } from '../../scripts/emulator/emulator.ts';
-import { findVersitygw } from '../../test/support/emulators/versitygw.ts';
+import { findEmulatorBin } from '#scripts/emulator/emulator.ts';
+import { findVersitygw } from '#test/support/emulators/versitygw.ts';
 
 /** A program is missing, or a setting is wrong. Only the message is printed, and it says what to do. */
 export class CannotRun extends Error {}
@@ -58,7 +58,7 @@ const minio: Requirement = {
   name: 'MinIO',
   remedy: 'run `sh scripts/install-conda-servers.sh`, which needs micromamba',
   // That module loads two SDKs, which other benchmarks should not have in memory.
-  isMet: async () => (await import('../../test/support/emulators/stores.ts')).isInstalled('MinIO'),
+  isMet: async () => (await import('#test/support/emulators/stores.ts')).isInstalled('MinIO'),
 };
 const versitygw: Requirement = {
   name: 'versitygw',

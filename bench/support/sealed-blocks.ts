@@ -1,9 +1,9 @@
 import { randomBytes } from 'node:crypto';
 import secp256k1 from 'secp256k1';
-import { ISTANBUL_MIX } from '../../src/protocols/ethereum/blocks/hash-rules.ts';
-import { type Keccak, toHex } from '../../src/protocols/ethereum/blocks/keccak.ts';
-import { encodeRlp } from '../../src/protocols/ethereum/blocks/rlp-write.ts';
-import { createMembers, type Member } from '../../test/support/chain/sealed-chain.ts';
+import { ISTANBUL_MIX } from '#protocols/ethereum/blocks/hash-rules.ts';
+import { type Keccak, toHex } from '#protocols/ethereum/blocks/keccak.ts';
+import { encodeRlp } from '#protocols/ethereum/blocks/rlp-write.ts';
+import { createMembers, type Member } from '#test/support/chain/sealed-chain.ts';
 
 export type Engine = 'qbft' | 'clique';
 

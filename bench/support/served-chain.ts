@@ -1,10 +1,10 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { prepareServe } from '../../src/features/serve/ports.ts';
-import { startFakeEthereumNode } from '../../test/fakes/chain/ethereum-node.ts';
-import { CountingVault } from '../../test/fakes/counting-vault.ts';
-import { loadTestContext } from '../../test/support/context.ts';
+import { prepareServe } from '#features/serve/ports.ts';
+import { startFakeEthereumNode } from '#test/fakes/chain/ethereum-node.ts';
+import { CountingVault } from '#test/fakes/counting-vault.ts';
+import { loadTestContext } from '#test/support/context.ts';
 import { startBucketServer } from './bucket-server.ts';
 import type { Traffic } from './served-days.ts';
 import { buildChainHistory, describeChainNode, getLastSlot, writeConfig } from './sites.ts';

@@ -1,13 +1,13 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { NodeName } from '../../src/core/names.ts';
-import { toSlot } from '../../src/core/time/schedule.ts';
-import { prepareServe } from '../../src/features/serve/ports.ts';
-import { recordResults } from '../../src/vault/records/evidence.ts';
-import { CountingVault } from '../../test/fakes/counting-vault.ts';
-import { loadTestContext } from '../../test/support/context.ts';
-import { NETWORK, runRetention, writeToyBackups } from '../../test/support/growth/long-histories.ts';
+import { NodeName } from '#core/names.ts';
+import { toSlot } from '#core/time/schedule.ts';
+import { prepareServe } from '#features/serve/ports.ts';
+import { CountingVault } from '#test/fakes/counting-vault.ts';
+import { loadTestContext } from '#test/support/context.ts';
+import { NETWORK, runRetention, writeToyBackups } from '#test/support/growth/long-histories.ts';
+import { recordResults } from '#vault/records/evidence.ts';
 import { startBucketServer } from './bucket-server.ts';
 import { keys, writeConfig } from './sites.ts';
 

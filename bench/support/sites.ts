@@ -1,13 +1,13 @@
 import { execFile } from 'node:child_process';
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { dirname, join, resolve as resolvePath } from 'node:path';
-import { createSchedule } from '../../src/core/time/schedule.ts';
-import { putChainSummary } from '../../src/vault/chain/state.ts';
-import type { CountingVault } from '../../test/fakes/counting-vault.ts';
-import { buildToyChain, type ToyChain } from '../../test/support/chain/toy-chain.ts';
-import { buildBranch } from '../../test/support/chain/toy-network.ts';
-import { listTimesUpTo, NETWORK, writeChainRuns } from '../../test/support/growth/long-histories.ts';
-import { generateKeys } from '../../test/support/sets/toy-sets.ts';
+import { createSchedule } from '#core/time/schedule.ts';
+import type { CountingVault } from '#test/fakes/counting-vault.ts';
+import { buildToyChain, type ToyChain } from '#test/support/chain/toy-chain.ts';
+import { buildBranch } from '#test/support/chain/toy-network.ts';
+import { listTimesUpTo, NETWORK, writeChainRuns } from '#test/support/growth/long-histories.ts';
+import { generateKeys } from '#test/support/sets/toy-sets.ts';
+import { putChainSummary } from '#vault/chain/state.ts';
 
 const ROOT = join(import.meta.dirname, '../..');
 export const keys = generateKeys();

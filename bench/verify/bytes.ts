@@ -3,12 +3,12 @@ import { randomBytes } from 'node:crypto';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { Fence } from '../../src/core/names.ts';
-import { noEncryption } from '../../src/io/crypto/no-encryption.ts';
-import { createFolderVault } from '../../src/local/folder/folder-vault.ts';
-import { storeArtifact } from '../../src/vault/transfer/artifact.ts';
-import { verifyVault } from '../../src/vault/verify/verify.ts';
-import { buildToyRun, createToySteps, generateKeys, toyProtocol } from '../../test/support/sets/toy-sets.ts';
+import { Fence } from '#core/names.ts';
+import { noEncryption } from '#io/crypto/no-encryption.ts';
+import { createFolderVault } from '#local/folder/folder-vault.ts';
+import { buildToyRun, createToySteps, generateKeys, toyProtocol } from '#test/support/sets/toy-sets.ts';
+import { storeArtifact } from '#vault/transfer/artifact.ts';
+import { verifyVault } from '#vault/verify/verify.ts';
 import type { BenchResult } from '../result.ts';
 import { chooseSize } from '../support/size.ts';
 

@@ -4,11 +4,11 @@ import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { createBlockHeaderFromRLP } from '@ethereumjs/block';
 import { Common, Hardfork, Mainnet } from '@ethereumjs/common';
-import { runInWorkerThreads } from '../../src/io/threads/worker-pool.ts';
-import { findItemEnd, getPayloadStart } from '../../src/protocols/ethereum/blocks/rlp.ts';
-import type { ChainFileReport } from '../../src/protocols/ethereum/report.ts';
-import type { VerifyFileTask } from '../../src/protocols/ethereum/verify-file-worker.ts';
-import { buildToyChain, buildToyTransactions } from '../../test/support/chain/toy-chain.ts';
+import { runInWorkerThreads } from '#io/threads/worker-pool.ts';
+import { findItemEnd, getPayloadStart } from '#protocols/ethereum/blocks/rlp.ts';
+import type { ChainFileReport } from '#protocols/ethereum/report.ts';
+import type { VerifyFileTask } from '#protocols/ethereum/verify-file-worker.ts';
+import { buildToyChain, buildToyTransactions } from '#test/support/chain/toy-chain.ts';
 import type { BenchResult } from '../result.ts';
 import { chooseSize } from '../support/size.ts';
 

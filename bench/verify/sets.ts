@@ -1,10 +1,10 @@
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
-import { createFolderVault } from '../../src/local/folder/folder-vault.ts';
-import { verifyVault } from '../../src/vault/verify/verify.ts';
-import { MemoryVault } from '../../test/fakes/memory-vault.ts';
-import { generateKeys, runToyBackup, toyProtocol } from '../../test/support/sets/toy-sets.ts';
+import { createFolderVault } from '#local/folder/folder-vault.ts';
+import { MemoryVault } from '#test/fakes/memory-vault.ts';
+import { generateKeys, runToyBackup, toyProtocol } from '#test/support/sets/toy-sets.ts';
+import { verifyVault } from '#vault/verify/verify.ts';
 import type { BenchResult } from '../result.ts';
 import { chooseSize } from '../support/size.ts';
 

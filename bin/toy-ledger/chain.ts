@@ -1,7 +1,7 @@
-import { TOY_GENESIS as genesis } from '../../lib/trial/names.ts';
-import { createKeccak256, toHex } from '../../src/protocols/ethereum/blocks/keccak.ts';
-import { encodeRlp } from '../../src/protocols/ethereum/blocks/rlp-write.ts';
-import { toHexQuantity } from '../../src/protocols/ethereum/clients.ts';
+import { TOY_GENESIS as genesis } from '#lib/trial/names.ts';
+import { createKeccak256, toHex } from '#protocols/ethereum/blocks/keccak.ts';
+import { encodeRlp } from '#protocols/ethereum/blocks/rlp-write.ts';
+import { toHexQuantity } from '#protocols/ethereum/clients.ts';
 
 const HEAD = 100;
 const BLOCK_SECONDS = 5;

@@ -1,6 +1,6 @@
-import { parseClientCredentials } from '../../src/cli/demo/network/oauth-server.ts';
-import { buildIdentitiesDump } from '../../src/cli/demo/network/validator-endpoint.ts';
-import { tryParseJson } from '../../src/core/parsing/json.ts';
+import { parseClientCredentials } from '#cli/demo/network/oauth-server.ts';
+import { buildIdentitiesDump } from '#cli/demo/network/validator-endpoint.ts';
+import { tryParseJson } from '#core/parsing/json.ts';
 import { createToyChain, type RpcRequest } from './chain.ts';
 import { deriveBytes, deriveParticipant, readSecret } from './participant.ts';
 

@@ -1,5 +1,5 @@
 import { createHmac } from 'node:crypto';
-import { createDemoParticipant, type DemoParticipant } from '../../src/cli/demo/network/participant.ts';
+import { createDemoParticipant, type DemoParticipant } from '#cli/demo/network/participant.ts';
 
 export const readSecret = (): string => process.env['SECRET'] ?? '';
 

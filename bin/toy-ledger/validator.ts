@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Client } from 'pg';
-import { startSimulatedLedgerTraffic } from '../../src/cli/demo/network/causal-load.ts';
-import { createDemoTables, type DemoDatabases, type Sql } from '../../src/cli/demo/network/databases.ts';
+import { startSimulatedLedgerTraffic } from '#cli/demo/network/causal-load.ts';
+import { createDemoTables, type DemoDatabases, type Sql } from '#cli/demo/network/databases.ts';
 import { deriveParticipant } from './participant.ts';
 import { createWallets } from './wallets.ts';
 

@@ -1,5 +1,5 @@
-import type { DemoDatabases } from '../../src/cli/demo/network/databases.ts';
-import type { DemoParticipant } from '../../src/cli/demo/network/participant.ts';
+import type { DemoDatabases } from '#cli/demo/network/databases.ts';
+import type { DemoParticipant } from '#cli/demo/network/participant.ts';
 
 /** The wallet user that a validator onboards for its operator. It has the validator's own party. */
 const OPERATOR = 'administrator';

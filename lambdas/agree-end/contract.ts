@@ -8,12 +8,12 @@ import {
   NodeBehind,
   NodeUnavailable,
   ValidatorsUnreachable,
-} from '../../src/core/chain/chain.ts';
-import { Fence } from '../../src/core/names.ts';
-import { ChainDamaged } from '../../src/core/sets/manifest.ts';
-import { StaleFence } from '../../src/core/sets/slot.ts';
-import { defineStep, LOCKING_VAULT_ENV } from '../../src/core/step.ts';
-import { VaultUnavailable } from '../../src/core/vault.ts';
+} from '#core/chain/chain.ts';
+import { Fence } from '#core/names.ts';
+import { ChainDamaged } from '#core/sets/manifest.ts';
+import { StaleFence } from '#core/sets/slot.ts';
+import { defineStep, LOCKING_VAULT_ENV } from '#core/step.ts';
+import { VaultUnavailable } from '#core/vault.ts';
 
 /**
  * Finds the newest block that the network agrees on, and checks that the newest records still belong to the chain.

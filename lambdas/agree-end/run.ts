@@ -4,16 +4,16 @@ import {
   ConsensusStalled,
   NodeUnavailable,
   ValidatorsUnreachable,
-} from '../../src/core/chain/chain.ts';
-import type { InputOf, OutputOf } from '../../src/core/step.ts';
-import { systemRetryTiming } from '../../src/protocols/shared/retry.ts';
-import { type FoundEnd, findCanonicalEnd } from '../../src/vault/chain/find-end.ts';
-import { readAgreement } from '../../src/vault/chain/history.ts';
-import { putObservationsIfAny } from '../../src/vault/chain/observations.ts';
-import { requireAgreement } from '../../src/vault/chain/run-records.ts';
-import { getAgreementKey } from '../../src/vault/layout/layout.ts';
-import { putDocumentIfAbsent } from '../../src/vault/logs/documents.ts';
-import { confirmLease, endLeaseIfHeld } from '../../src/vault/records/leases.ts';
+} from '#core/chain/chain.ts';
+import type { InputOf, OutputOf } from '#core/step.ts';
+import { systemRetryTiming } from '#protocols/shared/retry.ts';
+import { type FoundEnd, findCanonicalEnd } from '#vault/chain/find-end.ts';
+import { readAgreement } from '#vault/chain/history.ts';
+import { putObservationsIfAny } from '#vault/chain/observations.ts';
+import { requireAgreement } from '#vault/chain/run-records.ts';
+import { getAgreementKey } from '#vault/layout/layout.ts';
+import { putDocumentIfAbsent } from '#vault/logs/documents.ts';
+import { confirmLease, endLeaseIfHeld } from '#vault/records/leases.ts';
 import type { ChainPorts } from '../shared/chain-ports.ts';
 import type { agreeEnd } from './contract.ts';
 

@@ -1,10 +1,10 @@
 import * as z from 'zod';
-import { ChainRun, ChainRunRequest } from '../../src/core/chain/chain.ts';
-import { Fence } from '../../src/core/names.ts';
-import { ChainDamaged } from '../../src/core/sets/manifest.ts';
-import { NotASlot } from '../../src/core/sets/run.ts';
-import { defineStep, LOCKING_VAULT_ENV } from '../../src/core/step.ts';
-import { VaultUnavailable } from '../../src/core/vault.ts';
+import { ChainRun, ChainRunRequest } from '#core/chain/chain.ts';
+import { Fence } from '#core/names.ts';
+import { ChainDamaged } from '#core/sets/manifest.ts';
+import { NotASlot } from '#core/sets/run.ts';
+import { defineStep, LOCKING_VAULT_ENV } from '#core/step.ts';
+import { VaultUnavailable } from '#core/vault.ts';
 
 /**
  * Claims the slot of a chain backup run. A run started by the hourly schedule first reads the chain's settings from

@@ -1,4 +1,4 @@
-import { ChainTick } from '../../src/core/chain/settings.ts';
+import { ChainTick } from '#core/chain/settings.ts';
 import { serve } from '../serve.ts';
 import { createVaultPorts } from '../vault-ports.ts';
 import { claimChainSlot } from './contract.ts';

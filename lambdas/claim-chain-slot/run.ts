@@ -1,14 +1,14 @@
-import { type ChainTick, findSlotDueSinceLastTick } from '../../src/core/chain/settings.ts';
-import { Fence } from '../../src/core/names.ts';
-import { normalizeSlot } from '../../src/core/sets/run.ts';
-import type { InputOf, OutputOf } from '../../src/core/step.ts';
-import { toSlot } from '../../src/core/time/schedule.ts';
-import { findCatchUpSlotIfFileLimitReached } from '../../src/vault/chain/newest-history.ts';
-import { findHeldLease } from '../../src/vault/chain/progress.ts';
-import { readStoredOrDefaultSettings } from '../../src/vault/chain/settings.ts';
-import { initOrAssertVaultNetwork } from '../../src/vault/logs/format.ts';
-import { HISTORY } from '../../src/vault/logs/manifest-log.ts';
-import { claimSlotLease, type LeasePorts } from '../../src/vault/records/leases.ts';
+import { type ChainTick, findSlotDueSinceLastTick } from '#core/chain/settings.ts';
+import { Fence } from '#core/names.ts';
+import { normalizeSlot } from '#core/sets/run.ts';
+import type { InputOf, OutputOf } from '#core/step.ts';
+import { toSlot } from '#core/time/schedule.ts';
+import { findCatchUpSlotIfFileLimitReached } from '#vault/chain/newest-history.ts';
+import { findHeldLease } from '#vault/chain/progress.ts';
+import { readStoredOrDefaultSettings } from '#vault/chain/settings.ts';
+import { initOrAssertVaultNetwork } from '#vault/logs/format.ts';
+import { HISTORY } from '#vault/logs/manifest-log.ts';
+import { claimSlotLease, type LeasePorts } from '#vault/records/leases.ts';
 import type { claimChainSlot } from './contract.ts';
 
 export interface ClaimChainPorts extends LeasePorts {

@@ -1,10 +1,10 @@
 import * as z from 'zod';
-import { Fence } from '../../src/core/names.ts';
-import { ChainDamaged } from '../../src/core/sets/manifest.ts';
-import { NotASlot, Run, RunRequest } from '../../src/core/sets/run.ts';
-import { parseRdsAddress } from '../../src/core/snapshots/snapshots.ts';
-import { defineStep, LOCKING_VAULT_ENV } from '../../src/core/step.ts';
-import { VaultUnavailable } from '../../src/core/vault.ts';
+import { Fence } from '#core/names.ts';
+import { ChainDamaged } from '#core/sets/manifest.ts';
+import { NotASlot, Run, RunRequest } from '#core/sets/run.ts';
+import { parseRdsAddress } from '#core/snapshots/snapshots.ts';
+import { defineStep, LOCKING_VAULT_ENV } from '#core/step.ts';
+import { VaultUnavailable } from '#core/vault.ts';
 
 const RdsSource = z.string().transform((at) => ({ id: parseRdsAddress(at)?.id ?? at, at }));
 

@@ -1,5 +1,5 @@
-import { openProbe } from '../../src/aws/deployment/probe.ts';
-import { createLambdaSigner } from '../../src/aws/kms/kms-signer.ts';
+import { openProbe } from '#aws/deployment/probe.ts';
+import { createLambdaSigner } from '#aws/kms/kms-signer.ts';
 import { serve } from '../serve.ts';
 import { createVaultPorts } from '../vault-ports.ts';
 import { claimSlot, UPGRADING_NODES, UpgradingNodes } from './contract.ts';

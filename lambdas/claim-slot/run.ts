@@ -1,13 +1,13 @@
-import { findOpenMaintenance } from '../../src/core/alarms/maintenance.ts';
-import { readOrElse } from '../../src/core/errors.ts';
-import { Fence, formatSetId } from '../../src/core/names.ts';
-import { normalizeRunRequest, type Run } from '../../src/core/sets/run.ts';
-import type { InputOf, OutputOf } from '../../src/core/step.ts';
-import { createSchedule } from '../../src/core/time/schedule.ts';
-import { initOrAssertVaultNetwork } from '../../src/vault/logs/format.ts';
-import { SETS } from '../../src/vault/logs/manifest-log.ts';
-import { claimSlotLease, type LeasePorts } from '../../src/vault/records/leases.ts';
-import { readMaintenanceIfAny } from '../../src/vault/records/maintenance.ts';
+import { findOpenMaintenance } from '#core/alarms/maintenance.ts';
+import { readOrElse } from '#core/errors.ts';
+import { Fence, formatSetId } from '#core/names.ts';
+import { normalizeRunRequest, type Run } from '#core/sets/run.ts';
+import type { InputOf, OutputOf } from '#core/step.ts';
+import { createSchedule } from '#core/time/schedule.ts';
+import { initOrAssertVaultNetwork } from '#vault/logs/format.ts';
+import { SETS } from '#vault/logs/manifest-log.ts';
+import { claimSlotLease, type LeasePorts } from '#vault/records/leases.ts';
+import { readMaintenanceIfAny } from '#vault/records/maintenance.ts';
 import type { claimSlot } from './contract.ts';
 import { omitNotStarted, type SuccessorPorts } from './successors.ts';
 

@@ -1,7 +1,7 @@
-import type { Probe } from '../../src/core/aws/probe.ts';
-import type { Run } from '../../src/core/sets/run.ts';
-import type { Vault } from '../../src/core/vault.ts';
-import { findNotStarted, type SurveyedDatabase } from '../../src/vault/sets/not-started.ts';
+import type { Probe } from '#core/aws/probe.ts';
+import type { Run } from '#core/sets/run.ts';
+import type { Vault } from '#core/vault.ts';
+import { findNotStarted, type SurveyedDatabase } from '#vault/sets/not-started.ts';
 import type { UpgradingNodes } from './contract.ts';
 
 export interface SuccessorPorts {

@@ -1,5 +1,5 @@
-import { describeEksCluster } from '../../src/aws/deployment/eks-cluster.ts';
-import { EksScope } from '../../src/core/restore/eks-function.ts';
+import { describeEksCluster } from '#aws/deployment/eks-cluster.ts';
+import { EksScope } from '#core/restore/eks-function.ts';
 import { serve } from '../serve.ts';
 import { controlEks } from './contract.ts';
 import { type EksPorts, run } from './run.ts';

@@ -1,10 +1,10 @@
 import { isDeepStrictEqual } from 'node:util';
-import { readOrElse } from '../../src/core/errors.ts';
-import type { EksRequest, EksScope } from '../../src/core/restore/eks-function.ts';
-import { ClusterRefused } from '../../src/core/restore/workloads.ts';
-import type { OutputOf } from '../../src/core/step.ts';
-import { type ClusterEndpoint, createHttpsApi } from '../../src/io/kubernetes/https-api.ts';
-import { createWorkloads } from '../../src/io/kubernetes/workloads.ts';
+import { readOrElse } from '#core/errors.ts';
+import type { EksRequest, EksScope } from '#core/restore/eks-function.ts';
+import { ClusterRefused } from '#core/restore/workloads.ts';
+import type { OutputOf } from '#core/step.ts';
+import { type ClusterEndpoint, createHttpsApi } from '#io/kubernetes/https-api.ts';
+import { createWorkloads } from '#io/kubernetes/workloads.ts';
 import type { controlEks } from './contract.ts';
 
 export interface EksPorts {

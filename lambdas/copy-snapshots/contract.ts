@@ -1,11 +1,11 @@
 import * as z from 'zod';
-import { KmsUnavailable } from '../../src/core/aws/kms.ts';
-import { SecondAccountRefused, SnapshotNotCopied, UncopiedSnapshot } from '../../src/core/copies/copies.ts';
-import { Instant } from '../../src/core/names.ts';
-import { SnapshotsUnavailable } from '../../src/core/snapshots/janitor.ts';
-import { RdsUnavailable } from '../../src/core/snapshots/rds.ts';
-import { defineStep, LOCKING_VAULT_ENV } from '../../src/core/step.ts';
-import { VaultUnavailable } from '../../src/core/vault.ts';
+import { KmsUnavailable } from '#core/aws/kms.ts';
+import { SecondAccountRefused, SnapshotNotCopied, UncopiedSnapshot } from '#core/copies/copies.ts';
+import { Instant } from '#core/names.ts';
+import { SnapshotsUnavailable } from '#core/snapshots/janitor.ts';
+import { RdsUnavailable } from '#core/snapshots/rds.ts';
+import { defineStep, LOCKING_VAULT_ENV } from '#core/step.ts';
+import { VaultUnavailable } from '#core/vault.ts';
 
 /** Starts or continues copying RDS snapshots for the second vault. The workflow calls it until `done`. */
 export const copySnapshots = defineStep({

@@ -1,11 +1,11 @@
 import { KMSClient } from '@aws-sdk/client-kms';
-import { createAssumedRoleProvider, createStsClient } from '../../src/aws/clients/assumed-role.ts';
-import { createAwsClient } from '../../src/aws/clients/create-client.ts';
-import { createAwsManagedKeyCheck } from '../../src/aws/kms/key-states.ts';
-import { createS3Vault } from '../../src/aws/s3/vault.ts';
-import { createWorkflowRdsClient } from '../../src/aws/snapshots/client.ts';
-import { createIntermediateCopier, createRdsCopier } from '../../src/aws/snapshots/copier.ts';
-import { SnapshotNeeds } from '../../src/core/snapshots/quota.ts';
+import { createAssumedRoleProvider, createStsClient } from '#aws/clients/assumed-role.ts';
+import { createAwsClient } from '#aws/clients/create-client.ts';
+import { createAwsManagedKeyCheck } from '#aws/kms/key-states.ts';
+import { createS3Vault } from '#aws/s3/vault.ts';
+import { createWorkflowRdsClient } from '#aws/snapshots/client.ts';
+import { createIntermediateCopier, createRdsCopier } from '#aws/snapshots/copier.ts';
+import { SnapshotNeeds } from '#core/snapshots/quota.ts';
 import { serve } from '../serve.ts';
 import { buildSecondVaultOptions, createVaultPorts } from '../vault-ports.ts';
 import { copySnapshots } from './contract.ts';

@@ -1,9 +1,9 @@
-import { createCopyOverdueError, SnapshotNotCopied } from '../../src/core/copies/copies.ts';
-import type { InputOf, OutputOf } from '../../src/core/step.ts';
-import { mapConcurrent } from '../../src/io/async/map-concurrent.ts';
-import { findCopyDeadline, findCopyLag } from '../../src/vault/copies/copy-lag.ts';
-import { copySnapshots as advanceSnapshotCopies } from '../../src/vault/copies/copy-snapshots.ts';
-import type { CopySnapshotsPorts } from '../../src/vault/copies/snapshot-pass.ts';
+import { createCopyOverdueError, SnapshotNotCopied } from '#core/copies/copies.ts';
+import type { InputOf, OutputOf } from '#core/step.ts';
+import { mapConcurrent } from '#io/async/map-concurrent.ts';
+import { findCopyDeadline, findCopyLag } from '#vault/copies/copy-lag.ts';
+import { copySnapshots as advanceSnapshotCopies } from '#vault/copies/copy-snapshots.ts';
+import type { CopySnapshotsPorts } from '#vault/copies/snapshot-pass.ts';
 import type { copySnapshots } from './contract.ts';
 
 /**

@@ -1,8 +1,8 @@
 import * as z from 'zod';
-import { MAX_SNAPSHOTS_PER_RUN, UncopiedSnapshot } from '../../src/core/copies/copies.ts';
-import { Instant } from '../../src/core/names.ts';
-import { defineStep, LOCKING_VAULT_ENV } from '../../src/core/step.ts';
-import { VaultUnavailable } from '../../src/core/vault.ts';
+import { MAX_SNAPSHOTS_PER_RUN, UncopiedSnapshot } from '#core/copies/copies.ts';
+import { Instant } from '#core/names.ts';
+import { defineStep, LOCKING_VAULT_ENV } from '#core/step.ts';
+import { VaultUnavailable } from '#core/vault.ts';
 
 /** Copies missing objects to the second vault within one Lambda call. The workflow calls it until `done`. */
 export const copyVault = defineStep({

@@ -1,5 +1,5 @@
-import { createS3MultipartCopier } from '../../src/aws/s3/large-copy.ts';
-import { createS3Vault } from '../../src/aws/s3/vault.ts';
+import { createS3MultipartCopier } from '#aws/s3/large-copy.ts';
+import { createS3Vault } from '#aws/s3/vault.ts';
 import { serve } from '../serve.ts';
 import { buildSecondVaultOptions, buildVaultOptions, createVaultPorts } from '../vault-ports.ts';
 import { copyVault } from './contract.ts';

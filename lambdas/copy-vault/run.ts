@@ -1,11 +1,11 @@
-import { MAX_SNAPSHOTS_PER_RUN } from '../../src/core/copies/copies.ts';
-import type { LedgerholdError } from '../../src/core/errors.ts';
-import { type Instant, toInstant } from '../../src/core/names.ts';
-import type { Clock, Journal } from '../../src/core/ports.ts';
-import type { InputOf, OutputOf } from '../../src/core/step.ts';
-import type { Vault } from '../../src/core/vault.ts';
-import { copyMissingVaultObjects as copyAll, type LargeCopy } from '../../src/vault/copies/copy-vault.ts';
-import { listUncopiedSnapshots } from '../../src/vault/copies/missing-copies.ts';
+import { MAX_SNAPSHOTS_PER_RUN } from '#core/copies/copies.ts';
+import type { LedgerholdError } from '#core/errors.ts';
+import { type Instant, toInstant } from '#core/names.ts';
+import type { Clock, Journal } from '#core/ports.ts';
+import type { InputOf, OutputOf } from '#core/step.ts';
+import type { Vault } from '#core/vault.ts';
+import { copyMissingVaultObjects as copyAll, type LargeCopy } from '#vault/copies/copy-vault.ts';
+import { listUncopiedSnapshots } from '#vault/copies/missing-copies.ts';
 import type { copyVault } from './contract.ts';
 
 export interface CopyVaultPorts {

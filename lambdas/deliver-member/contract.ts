@@ -1,10 +1,10 @@
 import * as z from 'zod';
-import { HistoryDamaged } from '../../src/core/chain/chain.ts';
-import { DisabledMembers, MemberAccounts } from '../../src/core/members/list.ts';
-import { MemberId } from '../../src/core/members/members.ts';
-import { ChainDamaged } from '../../src/core/sets/manifest.ts';
-import { defineStep, LOCKING_VAULT_ENV } from '../../src/core/step.ts';
-import { VaultUnavailable } from '../../src/core/vault.ts';
+import { HistoryDamaged } from '#core/chain/chain.ts';
+import { DisabledMembers, MemberAccounts } from '#core/members/list.ts';
+import { MemberId } from '#core/members/members.ts';
+import { ChainDamaged } from '#core/sets/manifest.ts';
+import { defineStep, LOCKING_VAULT_ENV } from '#core/step.ts';
+import { VaultUnavailable } from '#core/vault.ts';
 
 /** Each member's AWS account, and the disabled members. */
 const DeliveryList = z.strictObject({ members: MemberAccounts, off: DisabledMembers });

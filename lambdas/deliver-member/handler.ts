@@ -1,9 +1,9 @@
-import { createLambdaSigner } from '../../src/aws/kms/kms-signer.ts';
-import { openS3Destination } from '../../src/aws/open.ts';
-import { TURN_SECONDS } from '../../src/core/cost/member-calls.ts';
-import { isAwsBucketDestination } from '../../src/core/members/destination.ts';
-import { createRefusingDestination, validateAwsDestination } from '../../src/core/members/destinations-on-aws.ts';
-import { NetworkName } from '../../src/core/names.ts';
+import { createLambdaSigner } from '#aws/kms/kms-signer.ts';
+import { openS3Destination } from '#aws/open.ts';
+import { TURN_SECONDS } from '#core/cost/member-calls.ts';
+import { isAwsBucketDestination } from '#core/members/destination.ts';
+import { createRefusingDestination, validateAwsDestination } from '#core/members/destinations-on-aws.ts';
+import { NetworkName } from '#core/names.ts';
 import { serve } from '../serve.ts';
 import { createEmfGauges } from '../shared/emf-gauges.ts';
 import { createVaultPorts } from '../vault-ports.ts';

@@ -1,19 +1,19 @@
-import { findStoppingFault } from '../../src/core/members/alarms.ts';
+import { findStoppingFault } from '#core/members/alarms.ts';
 import {
   isAwaited,
   isDeliveryDue,
   isDestinationCheckDue,
   type Member,
   MemberActRefused,
-} from '../../src/core/members/members.ts';
-import type { Gauges, Journal } from '../../src/core/ports.ts';
-import type { InputOf, OutputOf } from '../../src/core/step.ts';
-import { checkMemberOrMarkDegraded } from '../../src/vault/members/check.ts';
-import { type DeliverPorts, deliverToMembers } from '../../src/vault/members/deliver.ts';
-import { isDamageError } from '../../src/vault/members/deliverables.ts';
-import { readMember, readMembers, readMemberVersions, wasChangedByOthers } from '../../src/vault/members/members.ts';
-import { readBackMemberFiles } from '../../src/vault/members/read-back-member.ts';
-import { readChainHeads, readMemberSummary } from '../../src/vault/members/status.ts';
+} from '#core/members/members.ts';
+import type { Gauges, Journal } from '#core/ports.ts';
+import type { InputOf, OutputOf } from '#core/step.ts';
+import { checkMemberOrMarkDegraded } from '#vault/members/check.ts';
+import { type DeliverPorts, deliverToMembers } from '#vault/members/deliver.ts';
+import { isDamageError } from '#vault/members/deliverables.ts';
+import { readMember, readMembers, readMemberVersions, wasChangedByOthers } from '#vault/members/members.ts';
+import { readBackMemberFiles } from '#vault/members/read-back-member.ts';
+import { readChainHeads, readMemberSummary } from '#vault/members/status.ts';
 import type { deliverMember } from './contract.ts';
 
 export interface DeliverMemberPorts extends Omit<DeliverPorts, 'signal'> {

@@ -1,10 +1,10 @@
 import * as z from 'zod';
-import { StepFunctionsUnavailable } from '../../src/core/aws/executions.ts';
-import { KmsUnavailable } from '../../src/core/aws/kms.ts';
-import { DrillRunning, NothingToDrill } from '../../src/core/drills/ports.ts';
-import { ComponentName, Instant, NodeName } from '../../src/core/names.ts';
-import { defineStep, LOCKING_VAULT_ENV } from '../../src/core/step.ts';
-import { VaultUnavailable } from '../../src/core/vault.ts';
+import { StepFunctionsUnavailable } from '#core/aws/executions.ts';
+import { KmsUnavailable } from '#core/aws/kms.ts';
+import { DrillRunning, NothingToDrill } from '#core/drills/ports.ts';
+import { ComponentName, Instant, NodeName } from '#core/names.ts';
+import { defineStep, LOCKING_VAULT_ENV } from '#core/step.ts';
+import { VaultUnavailable } from '#core/vault.ts';
 
 /** Input of a drill execution. Each schedule sends one daily; a person sends one to run a drill immediately. */
 export const DrillRequest = z

@@ -1,5 +1,5 @@
-import { createLambdaExecutionsClient } from '../../src/aws/deployment/executions.ts';
-import { createLambdaSigner } from '../../src/aws/kms/kms-signer.ts';
+import { createLambdaExecutionsClient } from '#aws/deployment/executions.ts';
+import { createLambdaSigner } from '#aws/kms/kms-signer.ts';
 import { serve } from '../serve.ts';
 import { createVaultPorts } from '../vault-ports.ts';
 import { drillBegin } from './contract.ts';

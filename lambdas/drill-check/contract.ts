@@ -1,11 +1,11 @@
 import * as z from 'zod';
-import { KmsUnavailable } from '../../src/core/aws/kms.ts';
-import { OpenedComponent } from '../../src/core/drills/opened.ts';
-import { CopyBusy } from '../../src/core/drills/ports.ts';
-import { Instant, NodeName } from '../../src/core/names.ts';
-import { RdsUnavailable } from '../../src/core/snapshots/rds.ts';
-import { defineStep, LOCKING_VAULT_ENV } from '../../src/core/step.ts';
-import { VaultUnavailable } from '../../src/core/vault.ts';
+import { KmsUnavailable } from '#core/aws/kms.ts';
+import { OpenedComponent } from '#core/drills/opened.ts';
+import { CopyBusy } from '#core/drills/ports.ts';
+import { Instant, NodeName } from '#core/names.ts';
+import { RdsUnavailable } from '#core/snapshots/rds.ts';
+import { defineStep, LOCKING_VAULT_ENV } from '#core/step.ts';
+import { VaultUnavailable } from '#core/vault.ts';
 
 /**
  * Reads the positions and identity of the restored databases, checks them against the set and the ledger's invariants,

@@ -1,9 +1,9 @@
 import * as z from 'zod';
-import { tryParseJson } from '../../src/core/parsing/json.ts';
-import type { Vault } from '../../src/core/vault.ts';
-import { findDatabaseName } from '../../src/io/postgres/database-name.ts';
-import type { Trust } from '../../src/vault/logs/trust.ts';
-import { readStoredConfigs } from '../../src/vault/records/configs.ts';
+import { tryParseJson } from '#core/parsing/json.ts';
+import type { Vault } from '#core/vault.ts';
+import { findDatabaseName } from '#io/postgres/database-name.ts';
+import type { Trust } from '#vault/logs/trust.ts';
+import { readStoredConfigs } from '#vault/records/configs.ts';
 
 const Positions = z.object({ url: z.unknown(), databaseName: z.string().optional() });
 const Components = z.record(z.string(), z.object({ positions: Positions.optional() }));

@@ -1,13 +1,13 @@
-import type { CopyReader } from '../../src/core/drills/ports.ts';
-import type { RdsTarget } from '../../src/core/restore/rds.ts';
-import type { Facts } from '../../src/core/sets/facts.ts';
-import { type ComponentReading, type Reading } from '../../src/core/sets/positions.ts';
-import { isSnapshotReferenceKey, parseComponentFromReferenceKey } from '../../src/core/snapshots/janitor.ts';
-import type { Protocol } from '../../src/protocols/protocol.ts';
-import { type StoredManifest, toRecordedPosition } from '../../src/vault/logs/manifests.ts';
-import { RestoredDiffers } from '../../src/vault/sets/restorable.ts';
-import { getAttestedPositions, type RestoredReading } from '../../src/vault/sets/restored-positions.ts';
-import type { SetStatus } from '../../src/vault/sets/status.ts';
+import type { CopyReader } from '#core/drills/ports.ts';
+import type { RdsTarget } from '#core/restore/rds.ts';
+import type { Facts } from '#core/sets/facts.ts';
+import { type ComponentReading, type Reading } from '#core/sets/positions.ts';
+import { isSnapshotReferenceKey, parseComponentFromReferenceKey } from '#core/snapshots/janitor.ts';
+import type { Protocol } from '#protocols/protocol.ts';
+import { type StoredManifest, toRecordedPosition } from '#vault/logs/manifests.ts';
+import { RestoredDiffers } from '#vault/sets/restorable.ts';
+import { getAttestedPositions, type RestoredReading } from '#vault/sets/restored-positions.ts';
+import type { SetStatus } from '#vault/sets/status.ts';
 
 /** The set under test, with the results of verifying its manifest and receipts. */
 export interface DrilledSet extends Pick<SetStatus, 'expired' | 'findings' | 'receipts'> {

@@ -1,10 +1,10 @@
 import { LambdaClient } from '@aws-sdk/client-lambda';
-import { createAwsClient } from '../../src/aws/clients/create-client.ts';
-import { createRestoredDatabaseReader } from '../../src/aws/drills/reader.ts';
-import { createLambdaSigner } from '../../src/aws/kms/kms-signer.ts';
-import { createRdsClient } from '../../src/aws/snapshots/client.ts';
-import { createSnapshotRestorer } from '../../src/aws/snapshots/restores.ts';
-import { getProtocol } from '../../src/protocols/step-protocols.ts';
+import { createAwsClient } from '#aws/clients/create-client.ts';
+import { createRestoredDatabaseReader } from '#aws/drills/reader.ts';
+import { createLambdaSigner } from '#aws/kms/kms-signer.ts';
+import { createRdsClient } from '#aws/snapshots/client.ts';
+import { createSnapshotRestorer } from '#aws/snapshots/restores.ts';
+import { getProtocol } from '#protocols/step-protocols.ts';
 import { serve } from '../serve.ts';
 import { createVaultPorts } from '../vault-ports.ts';
 import { drillCheck } from './contract.ts';

@@ -1,28 +1,23 @@
-import { parseCauseMessage } from '../../src/core/aws/executions.ts';
-import { type DrillNetwork, findEarliestRestoreRequestTime, hasTimeToRestore } from '../../src/core/drills/copies.ts';
-import type { OpenedComponent } from '../../src/core/drills/opened.ts';
-import { CopyBusy, type CopyReader } from '../../src/core/drills/ports.ts';
-import { hasKind } from '../../src/core/kinds/kinds.ts';
-import { RDS } from '../../src/core/kinds/rds.ts';
-import { formatSetId, toInstant } from '../../src/core/names.ts';
-import type { Clock, Signer } from '../../src/core/ports.ts';
-import type { RdsTarget, SnapshotCopies } from '../../src/core/restore/rds.ts';
-import { buildDrillRecord, CHECK_POSITIONS_STEP, getOpenFilesStepName } from '../../src/core/sets/drill.ts';
-import type { InputOf, OutputOf } from '../../src/core/step.ts';
-import type { Vault } from '../../src/core/vault.ts';
-import type { Protocol } from '../../src/protocols/protocol.ts';
-import { NoSuchSet, readManifest } from '../../src/vault/logs/manifests.ts';
-import { resolveTrustedKeys } from '../../src/vault/logs/trust.ts';
-import { recordDrill } from '../../src/vault/sets/drills.ts';
-import { recordOlderTest } from '../../src/vault/sets/older-tests.ts';
-import { assertRestoredPositions } from '../../src/vault/sets/restored-positions.ts';
-import { verifySetWithoutReadingArtifacts } from '../../src/vault/sets/status.ts';
-import {
-  assertTestable,
-  classifyTestErrorName,
-  POSITIONS_MATCH,
-  VERIFY_STEP,
-} from '../../src/vault/sets/test-outcome.ts';
+import { parseCauseMessage } from '#core/aws/executions.ts';
+import { type DrillNetwork, findEarliestRestoreRequestTime, hasTimeToRestore } from '#core/drills/copies.ts';
+import type { OpenedComponent } from '#core/drills/opened.ts';
+import { CopyBusy, type CopyReader } from '#core/drills/ports.ts';
+import { hasKind } from '#core/kinds/kinds.ts';
+import { RDS } from '#core/kinds/rds.ts';
+import { formatSetId, toInstant } from '#core/names.ts';
+import type { Clock, Signer } from '#core/ports.ts';
+import type { RdsTarget, SnapshotCopies } from '#core/restore/rds.ts';
+import { buildDrillRecord, CHECK_POSITIONS_STEP, getOpenFilesStepName } from '#core/sets/drill.ts';
+import type { InputOf, OutputOf } from '#core/step.ts';
+import type { Vault } from '#core/vault.ts';
+import type { Protocol } from '#protocols/protocol.ts';
+import { NoSuchSet, readManifest } from '#vault/logs/manifests.ts';
+import { resolveTrustedKeys } from '#vault/logs/trust.ts';
+import { recordDrill } from '#vault/sets/drills.ts';
+import { recordOlderTest } from '#vault/sets/older-tests.ts';
+import { assertRestoredPositions } from '#vault/sets/restored-positions.ts';
+import { verifySetWithoutReadingArtifacts } from '#vault/sets/status.ts';
+import { assertTestable, classifyTestErrorName, POSITIONS_MATCH, VERIFY_STEP } from '#vault/sets/test-outcome.ts';
 import { type DrillStepResult } from '../shared/drill-results.ts';
 import { loadDrillTargets } from '../shared/drill-targets.ts';
 import type { drillCheck } from './contract.ts';

@@ -1,5 +1,5 @@
-import type { Clock } from '../../src/core/ports.ts';
-import { type DrillRecord, findDecidingStep, type StepKind } from '../../src/core/sets/drill.ts';
+import type { Clock } from '#core/ports.ts';
+import { type DrillRecord, findDecidingStep, type StepKind } from '#core/sets/drill.ts';
 import { type DrillStepResult, toStepResultOrRethrow } from '../shared/drill-results.ts';
 
 export type RecordedStep = DrillRecord['steps'][number];

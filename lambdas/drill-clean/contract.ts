@@ -1,7 +1,7 @@
 import * as z from 'zod';
-import { NodeName } from '../../src/core/names.ts';
-import { RdsUnavailable } from '../../src/core/snapshots/rds.ts';
-import { defineStep } from '../../src/core/step.ts';
+import { NodeName } from '#core/names.ts';
+import { RdsUnavailable } from '#core/snapshots/rds.ts';
+import { defineStep } from '#core/step.ts';
 
 /**
  * Deletes the databases restored by this node's drills, and leftovers of other nodes' earlier drills. The workflow

@@ -1,5 +1,5 @@
-import { createDrillJanitor } from '../../src/aws/drills/janitor.ts';
-import { createWorkflowRdsClient } from '../../src/aws/snapshots/client.ts';
+import { createDrillJanitor } from '#aws/drills/janitor.ts';
+import { createWorkflowRdsClient } from '#aws/snapshots/client.ts';
 import { serve } from '../serve.ts';
 import { drillClean } from './contract.ts';
 import { run } from './run.ts';

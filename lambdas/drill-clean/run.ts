@@ -1,5 +1,5 @@
-import type { DrillJanitor } from '../../src/core/drills/ports.ts';
-import type { InputOf, OutputOf } from '../../src/core/step.ts';
+import type { DrillJanitor } from '#core/drills/ports.ts';
+import type { InputOf, OutputOf } from '#core/step.ts';
 import type { drillClean } from './contract.ts';
 
 /** RDS needs some minutes to delete an instance. */

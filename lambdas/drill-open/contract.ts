@@ -1,9 +1,9 @@
 import * as z from 'zod';
-import { KmsUnavailable } from '../../src/core/aws/kms.ts';
-import { Opened } from '../../src/core/drills/opened.ts';
-import { ComponentName, NodeName } from '../../src/core/names.ts';
-import { defineStep, VAULT_ENV } from '../../src/core/step.ts';
-import { VaultUnavailable } from '../../src/core/vault.ts';
+import { KmsUnavailable } from '#core/aws/kms.ts';
+import { Opened } from '#core/drills/opened.ts';
+import { ComponentName, NodeName } from '#core/names.ts';
+import { defineStep, VAULT_ENV } from '#core/step.ts';
+import { VaultUnavailable } from '#core/vault.ts';
 
 /**
  * Reads all of a component's files in the vault: dumps, identities and keys. `ENVELOPE_KEY`: the key with which it may

@@ -1,5 +1,5 @@
-import { createDrillKmsDecryption } from '../../src/aws/drills/decryption.ts';
-import { getProtocol } from '../../src/protocols/step-protocols.ts';
+import { createDrillKmsDecryption } from '#aws/drills/decryption.ts';
+import { getProtocol } from '#protocols/step-protocols.ts';
 import { serve } from '../serve.ts';
 import { createVaultPorts } from '../vault-ports.ts';
 import { drillOpen } from './contract.ts';

@@ -1,6 +1,6 @@
 import * as z from 'zod';
-import { CopyQueryRequest, CopyQueryResult } from '../../src/core/drills/readings.ts';
-import { defineStep } from '../../src/core/step.ts';
+import { CopyQueryRequest, CopyQueryResult } from '#core/drills/readings.ts';
+import { defineStep } from '#core/step.ts';
 
 /**
  * Reads the databases of a restored snapshot. Runs in the isolated network without access to AWS APIs, so its caller,

@@ -1,11 +1,11 @@
-import type { FactQuery, Facts } from '../../src/core/sets/facts.ts';
-import { type InputOf, type OutputOf } from '../../src/core/step.ts';
-import type { Connection } from '../../src/io/postgres/connection.ts';
-import { quoteIdentifier } from '../../src/io/postgres/quote.ts';
-import { beginReadOnlySnapshotTransaction, createFactsQuerier } from '../../src/io/postgres/sessions/query-facts.ts';
-import { openSession, quoteLiteral } from '../../src/io/postgres/sessions/session.ts';
-import { type Session } from '../../src/io/postgres/sessions/session-port.ts';
-import { getProtocol } from '../../src/protocols/step-protocols.ts';
+import type { FactQuery, Facts } from '#core/sets/facts.ts';
+import { type InputOf, type OutputOf } from '#core/step.ts';
+import type { Connection } from '#io/postgres/connection.ts';
+import { quoteIdentifier } from '#io/postgres/quote.ts';
+import { beginReadOnlySnapshotTransaction, createFactsQuerier } from '#io/postgres/sessions/query-facts.ts';
+import { openSession, quoteLiteral } from '#io/postgres/sessions/session.ts';
+import { type Session } from '#io/postgres/sessions/session-port.ts';
+import { getProtocol } from '#protocols/step-protocols.ts';
 import type { drillRead } from './contract.ts';
 
 /** This database exists on every PostgreSQL server. */

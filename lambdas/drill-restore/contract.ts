@@ -1,9 +1,9 @@
 import * as z from 'zod';
-import { DrillCopyFailed, DrillSnapshotGone } from '../../src/core/drills/ports.ts';
-import { Instant, NodeName } from '../../src/core/names.ts';
-import { RdsUnavailable } from '../../src/core/snapshots/rds.ts';
-import { defineStep, VAULT_ENV } from '../../src/core/step.ts';
-import { VaultUnavailable } from '../../src/core/vault.ts';
+import { DrillCopyFailed, DrillSnapshotGone } from '#core/drills/ports.ts';
+import { Instant, NodeName } from '#core/names.ts';
+import { RdsUnavailable } from '#core/snapshots/rds.ts';
+import { defineStep, VAULT_ENV } from '#core/step.ts';
+import { VaultUnavailable } from '#core/vault.ts';
 
 /** Restores a set's snapshots into the isolated network. The workflow calls it until all databases are available. */
 export const drillRestore = defineStep({

@@ -1,5 +1,5 @@
-import { createWorkflowRdsClient } from '../../src/aws/snapshots/client.ts';
-import { createSnapshotRestorer } from '../../src/aws/snapshots/restores.ts';
+import { createWorkflowRdsClient } from '#aws/snapshots/client.ts';
+import { createSnapshotRestorer } from '#aws/snapshots/restores.ts';
 import { serve } from '../serve.ts';
 import { createVaultPorts } from '../vault-ports.ts';
 import { drillRestore } from './contract.ts';

@@ -1,15 +1,10 @@
-import { buildDrillTags, DRILL_TAG, type DrillNetwork, MAX_RESTORE_HOURS } from '../../src/core/drills/copies.ts';
-import { DrillCopyFailed, DrillSnapshotGone } from '../../src/core/drills/ports.ts';
-import type { Clock } from '../../src/core/ports.ts';
-import {
-  findSnapshotFault,
-  getNextRdsRestoreStep,
-  type RdsTarget,
-  type SnapshotCopies,
-} from '../../src/core/restore/rds.ts';
-import { COPYING } from '../../src/core/snapshots/rds.ts';
-import type { InputOf, OutputOf } from '../../src/core/step.ts';
-import type { Vault } from '../../src/core/vault.ts';
+import { buildDrillTags, DRILL_TAG, type DrillNetwork, MAX_RESTORE_HOURS } from '#core/drills/copies.ts';
+import { DrillCopyFailed, DrillSnapshotGone } from '#core/drills/ports.ts';
+import type { Clock } from '#core/ports.ts';
+import { findSnapshotFault, getNextRdsRestoreStep, type RdsTarget, type SnapshotCopies } from '#core/restore/rds.ts';
+import { COPYING } from '#core/snapshots/rds.ts';
+import type { InputOf, OutputOf } from '#core/step.ts';
+import type { Vault } from '#core/vault.ts';
 import { loadDrillTargets } from '../shared/drill-targets.ts';
 import type { drillRestore } from './contract.ts';
 

@@ -1,5 +1,5 @@
 import * as z from 'zod';
-import { type Execution, parseCause } from '../../src/core/aws/executions.ts';
+import { type Execution, parseCause } from '#core/aws/executions.ts';
 
 /** What a log or an execution says about a problem. */
 export interface Cause {

@@ -1,5 +1,5 @@
 import * as z from 'zod';
-import { defineStep } from '../../src/core/step.ts';
+import { defineStep } from '#core/step.ts';
 
 /** The log groups that have the cause of an alarm, by the alarm's name in `ALARMS`. */
 export const AlarmLogs = z.record(z.string(), z.array(z.string()));

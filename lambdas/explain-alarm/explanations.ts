@@ -1,13 +1,13 @@
-import type { AlarmName } from '../../src/core/alarms/alarms.ts';
+import type { AlarmName } from '#core/alarms/alarms.ts';
 import {
   getBackupMachineName,
   getChainMachineName,
   getDeliveryDispatchMachineName,
   getDrillMachineName,
   getDrillTaskMachineName,
-} from '../../src/core/aws/deployed-names.ts';
-import { RELEASE_RECEIVED } from '../../src/core/sets/hold.ts';
-import { HISTORY_GAP_FOUND, POLICY_WAITS } from '../../src/core/sets/retention-state.ts';
+} from '#core/aws/deployed-names.ts';
+import { RELEASE_RECEIVED } from '#core/sets/hold.ts';
+import { HISTORY_GAP_FOUND, POLICY_WAITS } from '#core/sets/retention-state.ts';
 
 /** Where an alarm's cause is found, and what its message says besides. */
 export interface Explanation {

@@ -1,7 +1,7 @@
-import { listFailedExecutions } from '../../src/aws/deployment/executions.ts';
-import { createLogReader } from '../../src/aws/deployment/logs.ts';
-import { openLambdaMessageTopic } from '../../src/aws/deployment/messages.ts';
-import { buildStateMachineArn } from '../../src/core/aws/executions.ts';
+import { listFailedExecutions } from '#aws/deployment/executions.ts';
+import { createLogReader } from '#aws/deployment/logs.ts';
+import { openLambdaMessageTopic } from '#aws/deployment/messages.ts';
+import { buildStateMachineArn } from '#core/aws/executions.ts';
 import { serve } from '../serve.ts';
 import { AlarmSite, explainAlarm } from './contract.ts';
 import { run } from './run.ts';

@@ -1,10 +1,10 @@
 import * as z from 'zod';
-import { BlockRange, ChainRun, NodeUnavailable, ReorganisedMeanwhile } from '../../src/core/chain/chain.ts';
-import { GenesisSettings } from '../../src/core/chain/settings.ts';
-import { Fence } from '../../src/core/names.ts';
-import { StaleFence } from '../../src/core/sets/slot.ts';
-import { defineStep, LOCKING_VAULT_ENV } from '../../src/core/step.ts';
-import { VaultUnavailable } from '../../src/core/vault.ts';
+import { BlockRange, ChainRun, NodeUnavailable, ReorganisedMeanwhile } from '#core/chain/chain.ts';
+import { GenesisSettings } from '#core/chain/settings.ts';
+import { Fence } from '#core/names.ts';
+import { StaleFence } from '#core/sets/slot.ts';
+import { defineStep, LOCKING_VAULT_ENV } from '#core/step.ts';
+import { VaultUnavailable } from '#core/vault.ts';
 
 /**
  * Reads the blocks of one file from the node, verifies each, and stores the file and its record. Uses the file of an

@@ -4,23 +4,23 @@ import {
   ChainRecord,
   HistoryDamaged,
   ReorganisedMeanwhile,
-} from '../../src/core/chain/chain.ts';
-import { ignoreViolation } from '../../src/core/errors.ts';
-import type { InputOf, OutputOf } from '../../src/core/step.ts';
-import type { ExpectedRange } from '../../src/protocols/ethereum/export-range.ts';
-import type { ChainSource } from '../../src/protocols/ethereum/nodes/chain-source.ts';
-import { listUnsealedRecordsContinuingBase, requireAgreement } from '../../src/vault/chain/run-records.ts';
+} from '#core/chain/chain.ts';
+import { ignoreViolation } from '#core/errors.ts';
+import type { InputOf, OutputOf } from '#core/step.ts';
+import type { ExpectedRange } from '#protocols/ethereum/export-range.ts';
+import type { ChainSource } from '#protocols/ethereum/nodes/chain-source.ts';
+import { listUnsealedRecordsContinuingBase, requireAgreement } from '#vault/chain/run-records.ts';
 import {
   buildChainRecord,
   type FileTarget,
   storeChainFile,
   type VerifiedFile,
   verifyStoredChainFile,
-} from '../../src/vault/chain/store-file.ts';
-import { openFileSeals } from '../../src/vault/chain/validator-states.ts';
-import { getChainFileKey, getRecordKey } from '../../src/vault/layout/layout.ts';
-import { putDocumentIfAbsent, readDocument } from '../../src/vault/logs/documents.ts';
-import { confirmLease } from '../../src/vault/records/leases.ts';
+} from '#vault/chain/store-file.ts';
+import { openFileSeals } from '#vault/chain/validator-states.ts';
+import { getChainFileKey, getRecordKey } from '#vault/layout/layout.ts';
+import { putDocumentIfAbsent, readDocument } from '#vault/logs/documents.ts';
+import { confirmLease } from '#vault/records/leases.ts';
 import type { ChainPorts } from '../shared/chain-ports.ts';
 import type { exportRange } from './contract.ts';
 

@@ -1,7 +1,7 @@
 import * as z from 'zod';
-import { Fence, NodeName, Slot } from '../../src/core/names.ts';
-import { defineStep, VAULT_ENV } from '../../src/core/step.ts';
-import { VaultUnavailable } from '../../src/core/vault.ts';
+import { Fence, NodeName, Slot } from '#core/names.ts';
+import { defineStep, VAULT_ENV } from '#core/step.ts';
+import { VaultUnavailable } from '#core/vault.ts';
 
 /** Releases the lease and records the error in it, so `status` shows the error and the next attempt need not wait. */
 export const failRun = defineStep({

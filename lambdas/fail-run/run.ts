@@ -1,6 +1,6 @@
-import { parseCause } from '../../src/core/aws/executions.ts';
-import type { InputOf, OutputOf } from '../../src/core/step.ts';
-import { endLeaseIfHeld, type LeasePorts } from '../../src/vault/records/leases.ts';
+import { parseCause } from '#core/aws/executions.ts';
+import type { InputOf, OutputOf } from '#core/step.ts';
+import { endLeaseIfHeld, type LeasePorts } from '#vault/records/leases.ts';
 import type { failRun } from './contract.ts';
 
 export async function run(

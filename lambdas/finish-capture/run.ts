@@ -1,9 +1,9 @@
-import type { Captures } from '../../src/core/ports.ts';
-import { CaptureFailed, EndReceipt, StartReceipt } from '../../src/core/sets/receipts.ts';
-import type { InputOf, OutputOf } from '../../src/core/step.ts';
-import { getReceiptKey } from '../../src/vault/layout/layout.ts';
-import { putDocumentIfAbsent, readDocument } from '../../src/vault/logs/documents.ts';
-import { confirmLease, type LeasePorts } from '../../src/vault/records/leases.ts';
+import type { Captures } from '#core/ports.ts';
+import { CaptureFailed, EndReceipt, StartReceipt } from '#core/sets/receipts.ts';
+import type { InputOf, OutputOf } from '#core/step.ts';
+import { getReceiptKey } from '#vault/layout/layout.ts';
+import { putDocumentIfAbsent, readDocument } from '#vault/logs/documents.ts';
+import { confirmLease, type LeasePorts } from '#vault/records/leases.ts';
 import type { finishCapture } from './contract.ts';
 
 export interface FinishCapturePorts extends LeasePorts {

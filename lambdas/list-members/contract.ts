@@ -1,9 +1,9 @@
 import * as z from 'zod';
-import { DisabledMembers } from '../../src/core/members/list.ts';
-import { MemberId } from '../../src/core/members/members.ts';
-import { MAX_MEMBER_PAGES, MEMBERS_PER_PAGE } from '../../src/core/members/pages.ts';
-import { defineStep, VAULT_ENV } from '../../src/core/step.ts';
-import { VaultUnavailable } from '../../src/core/vault.ts';
+import { DisabledMembers } from '#core/members/list.ts';
+import { MemberId } from '#core/members/members.ts';
+import { MAX_MEMBER_PAGES, MEMBERS_PER_PAGE } from '#core/members/pages.ts';
+import { defineStep, VAULT_ENV } from '#core/step.ts';
+import { VaultUnavailable } from '#core/vault.ts';
 
 /** The members whose deliveries the config disables. */
 const DisabledMemberList = z.strictObject({ off: DisabledMembers });

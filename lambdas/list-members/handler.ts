@@ -1,10 +1,10 @@
 import { setTimeout } from 'node:timers/promises';
-import { fetchLambdaConcurrency } from '../../src/aws/account/lambda-concurrency.ts';
-import { createLambdaExecutionsClient } from '../../src/aws/deployment/executions.ts';
-import { openLambdaMessageTopic } from '../../src/aws/deployment/messages.ts';
-import { parseMemberIdFromExecutionArn } from '../../src/core/aws/deployed-names.ts';
-import { CONFIG_STACK, MESSAGE_TOPIC } from '../../src/core/checks/messages.ts';
-import { isAwsBucketDestination } from '../../src/core/members/destination.ts';
+import { fetchLambdaConcurrency } from '#aws/account/lambda-concurrency.ts';
+import { createLambdaExecutionsClient } from '#aws/deployment/executions.ts';
+import { openLambdaMessageTopic } from '#aws/deployment/messages.ts';
+import { parseMemberIdFromExecutionArn } from '#core/aws/deployed-names.ts';
+import { CONFIG_STACK, MESSAGE_TOPIC } from '#core/checks/messages.ts';
+import { isAwsBucketDestination } from '#core/members/destination.ts';
 import { serve } from '../serve.ts';
 import { createEmfGauges } from '../shared/emf-gauges.ts';
 import { createMessenger } from '../shared/messenger.ts';

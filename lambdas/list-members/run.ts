@@ -1,10 +1,10 @@
-import type { AlarmName } from '../../src/core/alarms/alarms.ts';
-import { getStackName } from '../../src/core/aws/deployed-names.ts';
-import { toAssessment } from '../../src/core/checks/assessment.ts';
-import { MEMBERS_SCHEDULE } from '../../src/core/checks/messages.ts';
-import { createStackSetup } from '../../src/core/checks/remedy.ts';
-import type { CheckFinding } from '../../src/core/checks/results.ts';
-import { type MeasuredMember, type MemberMetrics, measureLaggingMembers } from '../../src/core/members/gauges.ts';
+import type { AlarmName } from '#core/alarms/alarms.ts';
+import { getStackName } from '#core/aws/deployed-names.ts';
+import { toAssessment } from '#core/checks/assessment.ts';
+import { MEMBERS_SCHEDULE } from '#core/checks/messages.ts';
+import { createStackSetup } from '#core/checks/remedy.ts';
+import type { CheckFinding } from '#core/checks/results.ts';
+import { type MeasuredMember, type MemberMetrics, measureLaggingMembers } from '#core/members/gauges.ts';
 import {
   isAwaited,
   isDeliveryDue,
@@ -12,16 +12,16 @@ import {
   isInvitationOverdue,
   type Member,
   type MemberId,
-} from '../../src/core/members/members.ts';
-import { MAX_MEMBER_PAGES, MEMBERS_PER_PAGE, paginateMembers } from '../../src/core/members/pages.ts';
-import { allowsReadBack, isReadBackDue } from '../../src/core/members/read-back.ts';
-import type { Clock, Gauges, Journal } from '../../src/core/ports.ts';
-import type { InputOf, OutputOf } from '../../src/core/step.ts';
-import type { Vault } from '../../src/core/vault.ts';
-import { checkMemberDeliveries, MEMBERS_CHECK, toUnreadableMemberFinding } from '../../src/vault/checks/members.ts';
-import { isDamageError } from '../../src/vault/members/deliverables.ts';
-import { readMember, readMembers } from '../../src/vault/members/members.ts';
-import { type MemberSummary, readMemberSummaries } from '../../src/vault/members/status.ts';
+} from '#core/members/members.ts';
+import { MAX_MEMBER_PAGES, MEMBERS_PER_PAGE, paginateMembers } from '#core/members/pages.ts';
+import { allowsReadBack, isReadBackDue } from '#core/members/read-back.ts';
+import type { Clock, Gauges, Journal } from '#core/ports.ts';
+import type { InputOf, OutputOf } from '#core/step.ts';
+import type { Vault } from '#core/vault.ts';
+import { checkMemberDeliveries, MEMBERS_CHECK, toUnreadableMemberFinding } from '#vault/checks/members.ts';
+import { isDamageError } from '#vault/members/deliverables.ts';
+import { readMember, readMembers } from '#vault/members/members.ts';
+import { type MemberSummary, readMemberSummaries } from '#vault/members/status.ts';
 import type { Messenger } from '../shared/messenger.ts';
 import type { listMembers } from './contract.ts';
 

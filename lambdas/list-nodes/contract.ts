@@ -1,7 +1,7 @@
 import * as z from 'zod';
-import { NodeName } from '../../src/core/names.ts';
-import { defineStep, VAULT_ENV } from '../../src/core/step.ts';
-import { VaultUnavailable } from '../../src/core/vault.ts';
+import { NodeName } from '#core/names.ts';
+import { defineStep, VAULT_ENV } from '#core/step.ts';
+import { VaultUnavailable } from '#core/vault.ts';
 
 /** Lists all nodes in the vault, including those removed from the config. At most 1,000 (64 KiB of workflow state). */
 export const listNodes = defineStep({

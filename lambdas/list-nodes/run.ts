@@ -1,8 +1,8 @@
-import { NodeName } from '../../src/core/names.ts';
-import { type Clock } from '../../src/core/ports.ts';
-import type { InputOf, OutputOf } from '../../src/core/step.ts';
-import type { Vault } from '../../src/core/vault.ts';
-import { listVaultSubfolderNames } from '../../src/vault/logs/manifests.ts';
+import { NodeName } from '#core/names.ts';
+import { type Clock } from '#core/ports.ts';
+import type { InputOf, OutputOf } from '#core/step.ts';
+import type { Vault } from '#core/vault.ts';
+import { listVaultSubfolderNames } from '#vault/logs/manifests.ts';
 import type { listNodes } from './contract.ts';
 
 export async function run(

@@ -1,10 +1,10 @@
 import type * as z from 'zod';
-import type { Executions } from '../../src/core/aws/executions.ts';
-import type { ROUTES, Route, RouteId } from '../../src/core/members/api.ts';
-import type { MemberAccounts } from '../../src/core/members/list.ts';
-import type { NetworkName } from '../../src/core/names.ts';
-import type { Clock, Downloads, Journal } from '../../src/core/ports.ts';
-import type { Vault } from '../../src/core/vault.ts';
+import type { Executions } from '#core/aws/executions.ts';
+import type { ROUTES, Route, RouteId } from '#core/members/api.ts';
+import type { MemberAccounts } from '#core/members/list.ts';
+import type { NetworkName } from '#core/names.ts';
+import type { Clock, Downloads, Journal } from '#core/ports.ts';
+import type { Vault } from '#core/vault.ts';
 import type { ChainDefaults } from './contract.ts';
 
 /** Dependencies of the member API's handlers. */

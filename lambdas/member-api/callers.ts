@@ -1,5 +1,5 @@
-import { ApiRefused, type Route } from '../../src/core/members/api.ts';
-import type { Member } from '../../src/core/members/members.ts';
+import { ApiRefused, type Route } from '#core/members/api.ts';
+import type { Member } from '#core/members/members.ts';
 import type { ApiPorts } from './call.ts';
 import type { ApiEvent } from './contract.ts';
 

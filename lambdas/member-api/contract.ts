@@ -1,7 +1,7 @@
 import * as z from 'zod';
-import { ChainSettings } from '../../src/core/chain/settings.ts';
-import { MemberAccounts } from '../../src/core/members/list.ts';
-import { defineStep, VAULT_ENV } from '../../src/core/step.ts';
+import { ChainSettings } from '#core/chain/settings.ts';
+import { MemberAccounts } from '#core/members/list.ts';
+import { defineStep, VAULT_ENV } from '#core/step.ts';
 
 /** The configured backup settings, keyed by chain name. */
 export const ChainDefaults = z.record(z.string(), ChainSettings);

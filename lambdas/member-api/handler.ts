@@ -1,6 +1,6 @@
-import { createLambdaExecutionsClient } from '../../src/aws/deployment/executions.ts';
-import { createPresignedUrlProvider } from '../../src/aws/s3/downloads.ts';
-import { NetworkName } from '../../src/core/names.ts';
+import { createLambdaExecutionsClient } from '#aws/deployment/executions.ts';
+import { createPresignedUrlProvider } from '#aws/s3/downloads.ts';
+import { NetworkName } from '#core/names.ts';
 import { serve } from '../serve.ts';
 import { buildVaultOptions, createVaultPorts } from '../vault-ports.ts';
 import { memberApi } from './contract.ts';

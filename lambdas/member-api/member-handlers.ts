@@ -1,31 +1,31 @@
-import { getRegionPartition, parseArnPartition, REGION } from '../../src/core/aws/partitions.ts';
+import { getRegionPartition, parseArnPartition, REGION } from '#core/aws/partitions.ts';
 import {
   ApiRefused,
   type DestinationRequest,
   type MemberRouteId,
   type MemberView,
   type ReadBackView,
-} from '../../src/core/members/api.ts';
-import { wantsChainFiles } from '../../src/core/members/delivery.ts';
-import type { BucketDestination } from '../../src/core/members/destination.ts';
+} from '#core/members/api.ts';
+import { wantsChainFiles } from '#core/members/delivery.ts';
+import type { BucketDestination } from '#core/members/destination.ts';
 import {
   MANUAL_SUSPENSION_FAULT,
   type Member,
   type MemberAction,
   type MemberFault,
   needsDestinationCheck,
-} from '../../src/core/members/members.ts';
-import type { ReadBack } from '../../src/core/members/read-back.ts';
-import { isDefaultSuspensionReason } from '../../src/core/text/released.ts';
-import { listKnownChains } from '../../src/vault/logs/manifests.ts';
+} from '#core/members/members.ts';
+import type { ReadBack } from '#core/members/read-back.ts';
+import { isDefaultSuspensionReason } from '#core/text/released.ts';
+import { listKnownChains } from '#vault/logs/manifests.ts';
 import {
   assertChangeRateLimit,
   type RegistryPorts,
   readMember,
   registerDestination,
   updateMember,
-} from '../../src/vault/members/members.ts';
-import { type ChainHeads, readChainHeads, readMemberStatusWithEstimate } from '../../src/vault/members/status.ts';
+} from '#vault/members/members.ts';
+import { type ChainHeads, readChainHeads, readMemberStatusWithEstimate } from '#vault/members/status.ts';
 import type { ApiPorts, Call, RouteHandler } from './call.ts';
 import { createMemberRemovedError, isBarredFromRejoining } from './callers.ts';
 

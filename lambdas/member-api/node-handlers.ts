@@ -1,9 +1,9 @@
-import type { ChainSettings } from '../../src/core/chain/settings.ts';
-import { ApiRefused, DOWNLOAD_SECONDS, type RouteId } from '../../src/core/members/api.ts';
-import { findObjectListedInManifest } from '../../src/vault/chain/listed-object.ts';
-import { readActiveRunProgress } from '../../src/vault/chain/progress.ts';
-import { readNewestStoredSettings, updateChainSettings } from '../../src/vault/chain/settings.ts';
-import { listVaultSubfolderNames } from '../../src/vault/logs/manifests.ts';
+import type { ChainSettings } from '#core/chain/settings.ts';
+import { ApiRefused, DOWNLOAD_SECONDS, type RouteId } from '#core/members/api.ts';
+import { findObjectListedInManifest } from '#vault/chain/listed-object.ts';
+import { readActiveRunProgress } from '#vault/chain/progress.ts';
+import { readNewestStoredSettings, updateChainSettings } from '#vault/chain/settings.ts';
+import { listVaultSubfolderNames } from '#vault/logs/manifests.ts';
 import type { ApiPorts, Call, RouteHandler } from './call.ts';
 import { readHistoryPage } from './pages.ts';
 

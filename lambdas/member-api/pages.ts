@@ -1,11 +1,11 @@
-import { ApiRefused, type HistoryPage, type RouteId, type Signed } from '../../src/core/members/api.ts';
-import { isSubscribedToChain } from '../../src/core/members/delivery.ts';
-import { mapConcurrent } from '../../src/io/async/map-concurrent.ts';
-import { readStoredGenesis } from '../../src/vault/chain/genesis.ts';
-import { readCitedRecord } from '../../src/vault/chain/history.ts';
-import { getChainFileKey } from '../../src/vault/layout/layout.ts';
-import { HISTORY, readSealedManifest } from '../../src/vault/logs/manifest-log.ts';
-import { listVaultSubfolderNames } from '../../src/vault/logs/manifests.ts';
+import { ApiRefused, type HistoryPage, type RouteId, type Signed } from '#core/members/api.ts';
+import { isSubscribedToChain } from '#core/members/delivery.ts';
+import { mapConcurrent } from '#io/async/map-concurrent.ts';
+import { readStoredGenesis } from '#vault/chain/genesis.ts';
+import { readCitedRecord } from '#vault/chain/history.ts';
+import { getChainFileKey } from '#vault/layout/layout.ts';
+import { HISTORY, readSealedManifest } from '#vault/logs/manifest-log.ts';
+import { listVaultSubfolderNames } from '#vault/logs/manifests.ts';
 import {
   type DocumentKind,
   findNewestDocumentSeq,
@@ -13,8 +13,8 @@ import {
   PROOFS,
   RECEIPTS,
   readSignedDocuments,
-} from '../../src/vault/members/documents.ts';
-import { readMember } from '../../src/vault/members/members.ts';
+} from '#vault/members/documents.ts';
+import { readMember } from '#vault/members/members.ts';
 import type { ApiPorts, RouteHandler } from './call.ts';
 import { createMemberRemovedError, isBarredFromRejoining } from './callers.ts';
 

@@ -1,7 +1,7 @@
 import { type Context, Hono } from 'hono';
 import * as z from 'zod';
-import { buildMemberExecutionName } from '../../src/core/aws/deployed-names.ts';
-import { LedgerholdError } from '../../src/core/errors.ts';
+import { buildMemberExecutionName } from '#core/aws/deployed-names.ts';
+import { LedgerholdError } from '#core/errors.ts';
 import {
   API_ERROR_STATUSES,
   ApiRefused,
@@ -9,12 +9,12 @@ import {
   ROUTES,
   type Route,
   type RouteId,
-} from '../../src/core/members/api.ts';
-import { MemberActRefused, TooManyActs } from '../../src/core/members/members.ts';
-import { tryParseJson } from '../../src/core/parsing/json.ts';
-import type { InputOf, OutputOf } from '../../src/core/step.ts';
-import { VaultUnavailable } from '../../src/core/vault.ts';
-import { readMember } from '../../src/vault/members/members.ts';
+} from '#core/members/api.ts';
+import { MemberActRefused, TooManyActs } from '#core/members/members.ts';
+import { tryParseJson } from '#core/parsing/json.ts';
+import type { InputOf, OutputOf } from '#core/step.ts';
+import { VaultUnavailable } from '#core/vault.ts';
+import { readMember } from '#vault/members/members.ts';
 import { tryStartDeliveryExecution } from '../shared/trigger-delivery.ts';
 import type { ApiPorts, Call, RouteHandler } from './call.ts';
 import { type AwsCaller, authorizeCaller, getCaller } from './callers.ts';

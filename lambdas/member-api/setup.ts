@@ -1,15 +1,15 @@
-import { parseArnPartition } from '../../src/core/aws/partitions.ts';
-import { ApiRefused } from '../../src/core/members/api.ts';
-import { isAwsBucketDestination } from '../../src/core/members/destination.ts';
-import { formatMemberTemplate } from '../../src/core/members/format-template.ts';
-import { buildMemberKeyStatement } from '../../src/core/members/policy.ts';
+import { parseArnPartition } from '#core/aws/partitions.ts';
+import { ApiRefused } from '#core/members/api.ts';
+import { isAwsBucketDestination } from '#core/members/destination.ts';
+import { formatMemberTemplate } from '#core/members/format-template.ts';
+import { buildMemberKeyStatement } from '#core/members/policy.ts';
 import {
   MemberBucketSpec,
   parseAccountRegionalName,
   parseKeyLocation,
   toMemberAccess,
-} from '../../src/core/members/template.ts';
-import { readMember } from '../../src/vault/members/members.ts';
+} from '#core/members/template.ts';
+import { readMember } from '#vault/members/members.ts';
 import type { RouteHandler } from './call.ts';
 
 /** Gives the template that `ledgerhold member template` prints, for a member that has nothing of ours installed. */

@@ -1,9 +1,9 @@
 import * as z from 'zod';
-import { BlockRange, ChainRun, FILES_PER_RUN } from '../../src/core/chain/chain.ts';
-import { Fence } from '../../src/core/names.ts';
-import { StaleFence } from '../../src/core/sets/slot.ts';
-import { defineStep, LOCKING_VAULT_ENV } from '../../src/core/step.ts';
-import { VaultUnavailable } from '../../src/core/vault.ts';
+import { BlockRange, ChainRun, FILES_PER_RUN } from '#core/chain/chain.ts';
+import { Fence } from '#core/names.ts';
+import { StaleFence } from '#core/sets/slot.ts';
+import { defineStep, LOCKING_VAULT_ENV } from '#core/step.ts';
+import { VaultUnavailable } from '#core/vault.ts';
 
 /**
  * Splits the agreed blocks into one range per file. Ranges exported by an earlier attempt are kept, to reuse the files.

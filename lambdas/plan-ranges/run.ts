@@ -1,7 +1,7 @@
-import { type BlockRange, splitBlockRange } from '../../src/core/chain/chain.ts';
-import type { InputOf, OutputOf } from '../../src/core/step.ts';
-import { listUnsealedRecordsContinuingBase, requireAgreement } from '../../src/vault/chain/run-records.ts';
-import { confirmLease, type LeasePorts } from '../../src/vault/records/leases.ts';
+import { type BlockRange, splitBlockRange } from '#core/chain/chain.ts';
+import type { InputOf, OutputOf } from '#core/step.ts';
+import { listUnsealedRecordsContinuingBase, requireAgreement } from '#vault/chain/run-records.ts';
+import { confirmLease, type LeasePorts } from '#vault/records/leases.ts';
 import type { planRanges } from './contract.ts';
 
 export interface PlanRangesPorts extends LeasePorts {

@@ -1,8 +1,8 @@
 import * as z from 'zod';
-import { Fence } from '../../src/core/names.ts';
-import { Run, Ticket } from '../../src/core/sets/run.ts';
-import { CyclicOrder, UnknownComponent } from '../../src/core/sets/waves.ts';
-import { defineStep } from '../../src/core/step.ts';
+import { Fence } from '#core/names.ts';
+import { Run, Ticket } from '#core/sets/run.ts';
+import { CyclicOrder, UnknownComponent } from '#core/sets/waves.ts';
+import { defineStep } from '#core/step.ts';
 
 /** Sorts a run's components into waves in the protocol's order. Rejects unknown names before anything is captured. */
 export const planWaves = defineStep({

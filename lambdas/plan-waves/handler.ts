@@ -1,4 +1,4 @@
-import { getProtocolOrdering } from '../../src/protocols/orderings.ts';
+import { getProtocolOrdering } from '#protocols/orderings.ts';
 import { serve } from '../serve.ts';
 import { planWaves } from './contract.ts';
 import { run } from './run.ts';

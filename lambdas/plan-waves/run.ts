@@ -1,6 +1,6 @@
-import { sortIntoWaves } from '../../src/core/sets/waves.ts';
-import type { InputOf, OutputOf } from '../../src/core/step.ts';
-import type { ProtocolOrdering } from '../../src/protocols/protocol.ts';
+import { sortIntoWaves } from '#core/sets/waves.ts';
+import type { InputOf, OutputOf } from '#core/step.ts';
+import type { ProtocolOrdering } from '#protocols/protocol.ts';
 import type { planWaves } from './contract.ts';
 
 export interface PlanWavesPorts {

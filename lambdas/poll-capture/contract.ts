@@ -1,11 +1,11 @@
 import * as z from 'zod';
-import { EcsUnavailable } from '../../src/core/aws/dump-task.ts';
-import { CaptureFailed } from '../../src/core/sets/receipts.ts';
-import { Ticket } from '../../src/core/sets/run.ts';
-import { StaleFence } from '../../src/core/sets/slot.ts';
-import { RdsUnavailable } from '../../src/core/snapshots/rds.ts';
-import { defineStep, VAULT_ENV } from '../../src/core/step.ts';
-import { VaultUnavailable } from '../../src/core/vault.ts';
+import { EcsUnavailable } from '#core/aws/dump-task.ts';
+import { CaptureFailed } from '#core/sets/receipts.ts';
+import { Ticket } from '#core/sets/run.ts';
+import { StaleFence } from '#core/sets/slot.ts';
+import { RdsUnavailable } from '#core/snapshots/rds.ts';
+import { defineStep, VAULT_ENV } from '#core/step.ts';
+import { VaultUnavailable } from '#core/vault.ts';
 
 /** Checks whether a capture has finished, and renews the lease. */
 export const pollCapture = defineStep({

@@ -1,6 +1,6 @@
-import type { Captures } from '../../src/core/ports.ts';
-import type { InputOf, OutputOf } from '../../src/core/step.ts';
-import { confirmLease, type LeasePorts } from '../../src/vault/records/leases.ts';
+import type { Captures } from '#core/ports.ts';
+import type { InputOf, OutputOf } from '#core/step.ts';
+import { confirmLease, type LeasePorts } from '#vault/records/leases.ts';
 import type { pollCapture } from './contract.ts';
 
 /**

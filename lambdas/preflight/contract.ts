@@ -1,10 +1,10 @@
 import * as z from 'zod';
-import { Run } from '../../src/core/sets/run.ts';
-import { SnapshotsUnavailable } from '../../src/core/snapshots/janitor.ts';
-import { QuotaReached } from '../../src/core/snapshots/quota.ts';
-import { RdsUnavailable, SourceUnusable, UnknownStatus } from '../../src/core/snapshots/rds.ts';
-import { RdsAddress } from '../../src/core/snapshots/snapshots.ts';
-import { defineStep } from '../../src/core/step.ts';
+import { Run } from '#core/sets/run.ts';
+import { SnapshotsUnavailable } from '#core/snapshots/janitor.ts';
+import { QuotaReached } from '#core/snapshots/quota.ts';
+import { RdsUnavailable, SourceUnusable, UnknownStatus } from '#core/snapshots/rds.ts';
+import { RdsAddress } from '#core/snapshots/snapshots.ts';
+import { defineStep } from '#core/step.ts';
 
 /** The databases that a run takes snapshots of, by node. Nodes without snapshots are left out. */
 export const SnapshotsByNode = z.record(z.string(), z.array(RdsAddress));

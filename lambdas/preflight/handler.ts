@@ -1,6 +1,6 @@
-import { createWorkflowRdsClient } from '../../src/aws/snapshots/client.ts';
-import { fetchSnapshotQuotas } from '../../src/aws/snapshots/quotas.ts';
-import { requireUsableSource } from '../../src/aws/snapshots/source.ts';
+import { createWorkflowRdsClient } from '#aws/snapshots/client.ts';
+import { fetchSnapshotQuotas } from '#aws/snapshots/quotas.ts';
+import { requireUsableSource } from '#aws/snapshots/source.ts';
 import { serve } from '../serve.ts';
 import { preflight, SnapshotsByNode } from './contract.ts';
 import { run } from './run.ts';

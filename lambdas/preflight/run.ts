@@ -1,10 +1,10 @@
-import { ignoreError } from '../../src/core/errors.ts';
-import type { Journal } from '../../src/core/ports.ts';
-import { SnapshotsUnavailable } from '../../src/core/snapshots/janitor.ts';
-import { assertSnapshotQuotaAvailable, type SnapshotQuotas } from '../../src/core/snapshots/quota.ts';
-import { DatabaseBusy } from '../../src/core/snapshots/rds.ts';
-import { type RdsAddress, type SnapshotKind, toRdsRef } from '../../src/core/snapshots/snapshots.ts';
-import type { InputOf, OutputOf } from '../../src/core/step.ts';
+import { ignoreError } from '#core/errors.ts';
+import type { Journal } from '#core/ports.ts';
+import { SnapshotsUnavailable } from '#core/snapshots/janitor.ts';
+import { assertSnapshotQuotaAvailable, type SnapshotQuotas } from '#core/snapshots/quota.ts';
+import { DatabaseBusy } from '#core/snapshots/rds.ts';
+import { type RdsAddress, type SnapshotKind, toRdsRef } from '#core/snapshots/snapshots.ts';
+import type { InputOf, OutputOf } from '#core/step.ts';
 import type { preflight } from './contract.ts';
 
 export interface PreflightPorts {

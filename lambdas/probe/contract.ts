@@ -1,6 +1,6 @@
 import * as z from 'zod';
-import { AppQuestion, DatabaseQuestion, ProbeResponse } from '../../src/core/aws/probe.ts';
-import { defineStep } from '../../src/core/step.ts';
+import { AppQuestion, DatabaseQuestion, ProbeResponse } from '#core/aws/probe.ts';
+import { defineStep } from '#core/step.ts';
 
 /**
  * Answers the fixed questions about one node, from inside its VPC. `PROBED_NODE`: a `ProbedNode` as JSON.

@@ -5,23 +5,18 @@ import {
   type ProbedNode,
   ProbeRefused,
   ProbeUnavailable,
-} from '../../src/core/aws/probe.ts';
-import { LedgerholdError } from '../../src/core/errors.ts';
-import {
-  type FoundCopy,
-  RESTORED_COMPONENT_TAG,
-  RESTORED_NODE_TAG,
-  type SnapshotCopies,
-} from '../../src/core/restore/rds.ts';
-import { buildOldName } from '../../src/core/restore/rds-names.ts';
-import type { InputOf, OutputOf } from '../../src/core/step.ts';
-import { sha256 } from '../../src/io/crypto/digest.ts';
-import type { LoginTarget } from '../../src/io/postgres/connection.ts';
-import { buildDatabaseUrl } from '../../src/io/postgres/rds-url.ts';
-import type { Calls } from '../../src/protocols/contracts/fetched.ts';
-import { createDirectReader } from '../../src/protocols/readers/database-reader.ts';
-import { fetchAppStatus } from '../../src/protocols/splice/app-status.ts';
-import { getProtocol } from '../../src/protocols/step-protocols.ts';
+} from '#core/aws/probe.ts';
+import { LedgerholdError } from '#core/errors.ts';
+import { type FoundCopy, RESTORED_COMPONENT_TAG, RESTORED_NODE_TAG, type SnapshotCopies } from '#core/restore/rds.ts';
+import { buildOldName } from '#core/restore/rds-names.ts';
+import type { InputOf, OutputOf } from '#core/step.ts';
+import { sha256 } from '#io/crypto/digest.ts';
+import type { LoginTarget } from '#io/postgres/connection.ts';
+import { buildDatabaseUrl } from '#io/postgres/rds-url.ts';
+import type { Calls } from '#protocols/contracts/fetched.ts';
+import { createDirectReader } from '#protocols/readers/database-reader.ts';
+import { fetchAppStatus } from '#protocols/splice/app-status.ts';
+import { getProtocol } from '#protocols/step-protocols.ts';
 import type { probe } from './contract.ts';
 
 export interface ProbePorts extends Pick<Calls, 'http'> {

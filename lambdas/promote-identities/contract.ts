@@ -1,14 +1,14 @@
 import * as z from 'zod';
-import { NodeName, Seq, Sha256 } from '../../src/core/names.ts';
+import { NodeName, Seq, Sha256 } from '#core/names.ts';
 import {
   PromotionOvertaken,
   SecretBeingDeleted,
   SecretsUnavailable,
   SecretUnusable,
-} from '../../src/core/sets/identities-secret.ts';
-import { ChainDamaged } from '../../src/core/sets/manifest.ts';
-import { defineStep, VAULT_ENV } from '../../src/core/step.ts';
-import { VaultUnavailable } from '../../src/core/vault.ts';
+} from '#core/sets/identities-secret.ts';
+import { ChainDamaged } from '#core/sets/manifest.ts';
+import { defineStep, VAULT_ENV } from '#core/step.ts';
+import { VaultUnavailable } from '#core/vault.ts';
 
 /** Runs after sealing: marks the secret versions named in the set's receipts as current in Secrets Manager. */
 export const promoteIdentities = defineStep({

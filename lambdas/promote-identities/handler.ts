@@ -1,6 +1,6 @@
 import { SecretsManagerClient } from '@aws-sdk/client-secrets-manager';
-import { createAwsClient } from '../../src/aws/clients/create-client.ts';
-import { promoteSecretVersion } from '../../src/aws/sets/secrets-store.ts';
+import { createAwsClient } from '#aws/clients/create-client.ts';
+import { promoteSecretVersion } from '#aws/sets/secrets-store.ts';
 import { serve } from '../serve.ts';
 import { createVaultPorts } from '../vault-ports.ts';
 import { promoteIdentities } from './contract.ts';

@@ -1,16 +1,12 @@
-import type { Sha256 } from '../../src/core/names.ts';
-import {
-  PromotionOvertaken,
-  parseSecretVersionToPromote,
-  type StoredSecret,
-} from '../../src/core/sets/identities-secret.ts';
-import { ChainDamaged, type Manifest } from '../../src/core/sets/manifest.ts';
-import { EndReceipt } from '../../src/core/sets/receipts.ts';
-import type { InputOf, OutputOf } from '../../src/core/step.ts';
-import type { Vault } from '../../src/core/vault.ts';
-import { getManifestKey } from '../../src/vault/layout/layout.ts';
-import { type Document, readDocument } from '../../src/vault/logs/documents.ts';
-import { readManifest } from '../../src/vault/logs/manifests.ts';
+import type { Sha256 } from '#core/names.ts';
+import { PromotionOvertaken, parseSecretVersionToPromote, type StoredSecret } from '#core/sets/identities-secret.ts';
+import { ChainDamaged, type Manifest } from '#core/sets/manifest.ts';
+import { EndReceipt } from '#core/sets/receipts.ts';
+import type { InputOf, OutputOf } from '#core/step.ts';
+import type { Vault } from '#core/vault.ts';
+import { getManifestKey } from '#vault/layout/layout.ts';
+import { type Document, readDocument } from '#vault/logs/documents.ts';
+import { readManifest } from '#vault/logs/manifests.ts';
 import type { promoteIdentities } from './contract.ts';
 
 export interface PromoteIdentitiesPorts {

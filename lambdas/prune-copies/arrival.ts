@@ -1,11 +1,11 @@
-import { buildSnapshotCopyId } from '../../src/core/aws/deployed-names.ts';
-import { getTaggedArrival, SnapshotCopy } from '../../src/core/copies/copies.ts';
-import type { StoredCopy } from '../../src/core/copies/copy-retention.ts';
-import { ignoreError } from '../../src/core/errors.ts';
-import { SnapshotReference } from '../../src/core/snapshots/snapshots.ts';
-import { ColdObject, type Vault } from '../../src/core/vault.ts';
-import { getAttemptPrefix, getSnapshotCopyKey } from '../../src/vault/layout/layout.ts';
-import { NotADocument, readDocument, UnknownFormat } from '../../src/vault/logs/documents.ts';
+import { buildSnapshotCopyId } from '#core/aws/deployed-names.ts';
+import { getTaggedArrival, SnapshotCopy } from '#core/copies/copies.ts';
+import type { StoredCopy } from '#core/copies/copy-retention.ts';
+import { ignoreError } from '#core/errors.ts';
+import { SnapshotReference } from '#core/snapshots/snapshots.ts';
+import { ColdObject, type Vault } from '#core/vault.ts';
+import { getAttemptPrefix, getSnapshotCopyKey } from '#vault/layout/layout.ts';
+import { NotADocument, readDocument, UnknownFormat } from '#vault/logs/documents.ts';
 
 /**
  * Whether a copy has certainly arrived after `time`. The first account can tag every copy, and so could make an old one

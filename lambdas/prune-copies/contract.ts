@@ -1,11 +1,11 @@
 import * as z from 'zod';
-import type { Config } from '../../src/config/schema.ts';
-import { findLongestSetAgeHours, getDeployedPruningWindows } from '../../src/core/retention/node-settings.ts';
-import { PruningWindows } from '../../src/core/sets/pruning-windows.ts';
-import { RetentionPolicy } from '../../src/core/sets/retention-policy.ts';
-import { SnapshotsUnavailable } from '../../src/core/snapshots/janitor.ts';
-import { defineStep, VAULT_ENV } from '../../src/core/step.ts';
-import { VaultUnavailable } from '../../src/core/vault.ts';
+import type { Config } from '#config/schema.ts';
+import { findLongestSetAgeHours, getDeployedPruningWindows } from '#core/retention/node-settings.ts';
+import { PruningWindows } from '#core/sets/pruning-windows.ts';
+import { RetentionPolicy } from '#core/sets/retention-policy.ts';
+import { SnapshotsUnavailable } from '#core/snapshots/janitor.ts';
+import { defineStep, VAULT_ENV } from '#core/step.ts';
+import { VaultUnavailable } from '#core/vault.ts';
 
 export const CopyRetention = z.object({
   keep: RetentionPolicy,

@@ -1,9 +1,9 @@
 import { IAMClient } from '@aws-sdk/client-iam';
-import { fetchRoleCreationDate } from '../../src/aws/account/roles.ts';
-import { createAwsClient } from '../../src/aws/clients/create-client.ts';
-import { createS3Janitor } from '../../src/aws/s3/vault.ts';
-import { createRdsClient } from '../../src/aws/snapshots/client.ts';
-import { createCopyStore } from '../../src/aws/snapshots/copy-store.ts';
+import { fetchRoleCreationDate } from '#aws/account/roles.ts';
+import { createAwsClient } from '#aws/clients/create-client.ts';
+import { createS3Janitor } from '#aws/s3/vault.ts';
+import { createRdsClient } from '#aws/snapshots/client.ts';
+import { createCopyStore } from '#aws/snapshots/copy-store.ts';
 import { serve } from '../serve.ts';
 import { buildVaultOptions } from '../vault-ports.ts';
 import { createVersionedVaultPorts } from '../versioned-vault-ports.ts';

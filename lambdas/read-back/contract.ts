@@ -1,12 +1,12 @@
 import * as z from 'zod';
-import type { Config } from '../../src/config/schema.ts';
-import { DEFAULT_READ_BACK_BYTES_PER_DAY } from '../../src/core/evidence/due.ts';
-import { Sha256 } from '../../src/core/names.ts';
-import { PruningWindows } from '../../src/core/sets/pruning-windows.ts';
-import { RetentionPolicy } from '../../src/core/sets/retention-policy.ts';
-import { defineStep, LOCKING_VAULT_ENV } from '../../src/core/step.ts';
-import { ServerSideEncryption } from '../../src/core/storage/server-side-encryption.ts';
-import { VaultUnavailable } from '../../src/core/vault.ts';
+import type { Config } from '#config/schema.ts';
+import { DEFAULT_READ_BACK_BYTES_PER_DAY } from '#core/evidence/due.ts';
+import { Sha256 } from '#core/names.ts';
+import { PruningWindows } from '#core/sets/pruning-windows.ts';
+import { RetentionPolicy } from '#core/sets/retention-policy.ts';
+import { defineStep, LOCKING_VAULT_ENV } from '#core/step.ts';
+import { ServerSideEncryption } from '#core/storage/server-side-encryption.ts';
+import { VaultUnavailable } from '#core/vault.ts';
 
 export const ReadBackSettings = z.strictObject({
   /** For each node. */

@@ -1,6 +1,6 @@
-import { createLambdaSigner } from '../../src/aws/kms/kms-signer.ts';
-import { createS3Client } from '../../src/aws/s3/client.ts';
-import { createS3Vault } from '../../src/aws/s3/vault.ts';
+import { createLambdaSigner } from '#aws/kms/kms-signer.ts';
+import { createS3Client } from '#aws/s3/client.ts';
+import { createS3Vault } from '#aws/s3/vault.ts';
 import { serve } from '../serve.ts';
 import { createVersionedVaultPorts } from '../versioned-vault-ports.ts';
 import { readBack } from './contract.ts';

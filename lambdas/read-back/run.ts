@@ -1,13 +1,13 @@
-import { READ_BACK_LAMBDA } from '../../src/core/cost/read-back-cost.ts';
-import { LedgerholdError } from '../../src/core/errors.ts';
-import type { Clock, Journal, Signer } from '../../src/core/ports.ts';
-import type { InputOf, OutputOf } from '../../src/core/step.ts';
-import type { Vault } from '../../src/core/vault.ts';
-import { listExistingNodes } from '../../src/vault/audit/nodes.ts';
-import { recordAudit } from '../../src/vault/audit/schedule.ts';
-import { resolveTrustedKeys } from '../../src/vault/logs/trust.ts';
-import type { NodeOutlook } from '../../src/vault/read-back/load.ts';
-import { readBackNode, toFailedReport } from '../../src/vault/read-back/read-back.ts';
+import { READ_BACK_LAMBDA } from '#core/cost/read-back-cost.ts';
+import { LedgerholdError } from '#core/errors.ts';
+import type { Clock, Journal, Signer } from '#core/ports.ts';
+import type { InputOf, OutputOf } from '#core/step.ts';
+import type { Vault } from '#core/vault.ts';
+import { listExistingNodes } from '#vault/audit/nodes.ts';
+import { recordAudit } from '#vault/audit/schedule.ts';
+import { resolveTrustedKeys } from '#vault/logs/trust.ts';
+import type { NodeOutlook } from '#vault/read-back/load.ts';
+import { readBackNode, toFailedReport } from '#vault/read-back/read-back.ts';
 import type { ReadBackSettings, readBack } from './contract.ts';
 
 export interface ReadBackStepPorts extends Omit<ReadBackSettings, 'second'> {

@@ -1,6 +1,6 @@
 import * as z from 'zod';
-import { defineStep, LOCKING_VAULT_ENV } from '../../src/core/step.ts';
-import { VaultUnavailable } from '../../src/core/vault.ts';
+import { defineStep, LOCKING_VAULT_ENV } from '#core/step.ts';
+import { VaultUnavailable } from '#core/vault.ts';
 
 /** Extends the locks that have reached half of their period. Most of its hourly calls find that none can be due yet. */
 export const renewLocks = defineStep({

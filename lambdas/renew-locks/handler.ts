@@ -1,5 +1,5 @@
-import { createLockRenewer } from '../../src/aws/s3/locks.ts';
-import { LockPolicy } from '../../src/core/storage/object-lock.ts';
+import { createLockRenewer } from '#aws/s3/locks.ts';
+import { LockPolicy } from '#core/storage/object-lock.ts';
 import { serve } from '../serve.ts';
 import { buildVaultOptions, createVaultPorts } from '../vault-ports.ts';
 import { renewLocks } from './contract.ts';

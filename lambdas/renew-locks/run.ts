@@ -1,5 +1,5 @@
-import type { Clock } from '../../src/core/ports.ts';
-import type { InputOf, OutputOf } from '../../src/core/step.ts';
+import type { Clock } from '#core/ports.ts';
+import type { InputOf, OutputOf } from '#core/step.ts';
 import {
   describeUnlocked,
   formatLockPolicy,
@@ -7,8 +7,8 @@ import {
   type LockPolicy,
   type RenewLocks,
   UNLOCKED_REMEDY,
-} from '../../src/core/storage/object-lock.ts';
-import { type Vault, VaultUnavailable } from '../../src/core/vault.ts';
+} from '#core/storage/object-lock.ts';
+import { type Vault, VaultUnavailable } from '#core/vault.ts';
 import type { renewLocks } from './contract.ts';
 
 export interface RenewLocksPorts {

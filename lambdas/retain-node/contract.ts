@@ -1,18 +1,18 @@
 import * as z from 'zod';
-import type { Config } from '../../src/config/schema.ts';
-import { KmsUnavailable } from '../../src/core/aws/kms.ts';
-import { NodeName, Sha256 } from '../../src/core/names.ts';
-import { CopyName } from '../../src/core/restore/database-copy.ts';
+import type { Config } from '#config/schema.ts';
+import { KmsUnavailable } from '#core/aws/kms.ts';
+import { NodeName, Sha256 } from '#core/names.ts';
+import { CopyName } from '#core/restore/database-copy.ts';
 import {
   findLongestSetAgeHours,
   getDeployedPruningWindows,
   groupOwnRetentions,
-} from '../../src/core/retention/node-settings.ts';
-import { PruningWindows } from '../../src/core/sets/pruning-windows.ts';
-import { RetentionPolicy } from '../../src/core/sets/retention-policy.ts';
-import { SnapshotsUnavailable } from '../../src/core/snapshots/janitor.ts';
-import { defineStep, LOCKING_VAULT_ENV } from '../../src/core/step.ts';
-import { VaultUnavailable } from '../../src/core/vault.ts';
+} from '#core/retention/node-settings.ts';
+import { PruningWindows } from '#core/sets/pruning-windows.ts';
+import { RetentionPolicy } from '#core/sets/retention-policy.ts';
+import { SnapshotsUnavailable } from '#core/snapshots/janitor.ts';
+import { defineStep, LOCKING_VAULT_ENV } from '#core/step.ts';
+import { VaultUnavailable } from '#core/vault.ts';
 
 /** How many sets to keep of each node: `retention` and `timeZone` of the config. Default: all. */
 export const RetainPolicy = z.strictObject({

@@ -1,12 +1,12 @@
-import { catchLedgerholdError } from '../../src/core/errors.ts';
-import { toInstant } from '../../src/core/names.ts';
+import { catchLedgerholdError } from '#core/errors.ts';
+import { toInstant } from '#core/names.ts';
 import {
   CopyNotRemoved,
   hasCopyExpired,
   isCopyOverdue,
   mayHaveLateParts,
   REMOVED_BY_STACK,
-} from '../../src/core/restore/database-copy.ts';
+} from '#core/restore/database-copy.ts';
 import {
   type CopyRemovalPorts,
   deleteCopyParts,
@@ -14,7 +14,7 @@ import {
   listDatabaseCopies,
   readDatabaseCopy,
   removeDatabaseCopy,
-} from '../../src/vault/records/database-copies.ts';
+} from '#vault/records/database-copies.ts';
 
 /**
  * Deletes a node's expired database copies, and what was created of a copy after its removal. If one fails, it rejects

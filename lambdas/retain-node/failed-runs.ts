@@ -1,9 +1,9 @@
-import { ignoreError } from '../../src/core/errors.ts';
-import type { Leftover } from '../../src/core/sets/leftovers.ts';
-import { type SnapshotJanitor, SnapshotsUnavailable } from '../../src/core/snapshots/janitor.ts';
-import { getHighestQuotaPercent, isQuotaTight } from '../../src/core/snapshots/quota.ts';
-import type { RetentionPlan } from '../../src/vault/retention/retain.ts';
-import type { AttemptContents } from '../../src/vault/sets/expire.ts';
+import { ignoreError } from '#core/errors.ts';
+import type { Leftover } from '#core/sets/leftovers.ts';
+import { type SnapshotJanitor, SnapshotsUnavailable } from '#core/snapshots/janitor.ts';
+import { getHighestQuotaPercent, isQuotaTight } from '#core/snapshots/quota.ts';
+import type { RetentionPlan } from '#vault/retention/retain.ts';
+import type { AttemptContents } from '#vault/sets/expire.ts';
 
 /**
  * A failed run keeps its snapshots for a day, unless the next backups need the room. `plannedAt`: a time before the plan

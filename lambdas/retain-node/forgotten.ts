@@ -1,8 +1,8 @@
-import { DAY_MS } from '../../src/core/time/day.ts';
-import type { Vault } from '../../src/core/vault.ts';
-import type { Trust } from '../../src/vault/logs/trust.ts';
-import type { RetentionPlan } from '../../src/vault/retention/retain.ts';
-import { FORGET_WAIT_DAYS, readForgetRequests } from '../../src/vault/sets/forget-requests.ts';
+import { DAY_MS } from '#core/time/day.ts';
+import type { Vault } from '#core/vault.ts';
+import type { Trust } from '#vault/logs/trust.ts';
+import type { RetentionPlan } from '#vault/retention/retain.ts';
+import { FORGET_WAIT_DAYS, readForgetRequests } from '#vault/sets/forget-requests.ts';
 
 /**
  * The backups that `prune --forget` has named, and whose wait has ended. Undefined if none of them is left. Makes no

@@ -1,12 +1,7 @@
-import {
-  type IntermediateJanitor,
-  isAbandoned,
-  isKeepable,
-  parseCopyPurpose,
-} from '../../src/core/copies/intermediate.ts';
-import { listSnapshotReferences } from '../../src/core/kinds/rds.ts';
-import { sha256 } from '../../src/io/crypto/digest.ts';
-import type { RetentionPlan } from '../../src/vault/retention/retain.ts';
+import { type IntermediateJanitor, isAbandoned, isKeepable, parseCopyPurpose } from '#core/copies/intermediate.ts';
+import { listSnapshotReferences } from '#core/kinds/rds.ts';
+import { sha256 } from '#io/crypto/digest.ts';
+import type { RetentionPlan } from '#vault/retention/retain.ts';
 
 /**
  * Deletes the intermediate copies that stay after their setting or the second vault was removed, when the copy workflow

@@ -1,7 +1,7 @@
 import * as z from 'zod';
-import type { EthereumNode } from '../../src/config/nodes.ts';
-import type { Config } from '../../src/config/schema.ts';
-import { KmsUnavailable } from '../../src/core/aws/kms.ts';
+import type { EthereumNode } from '#config/nodes.ts';
+import type { Config } from '#config/schema.ts';
+import { KmsUnavailable } from '#core/aws/kms.ts';
 import {
   BlockNumber,
   ChainRun,
@@ -9,14 +9,14 @@ import {
   HistoryMoved,
   NodeUnavailable,
   ReorganisedMeanwhile,
-} from '../../src/core/chain/chain.ts';
-import { KeySecretSettings } from '../../src/core/chain/key-secrets.ts';
-import { GenesisSettings } from '../../src/core/chain/settings.ts';
-import { Fence, Seq, Sha256 } from '../../src/core/names.ts';
-import { ChainDamaged } from '../../src/core/sets/manifest.ts';
-import { StaleFence } from '../../src/core/sets/slot.ts';
-import { defineStep, LOCKING_VAULT_ENV } from '../../src/core/step.ts';
-import { VaultUnavailable } from '../../src/core/vault.ts';
+} from '#core/chain/chain.ts';
+import { KeySecretSettings } from '#core/chain/key-secrets.ts';
+import { GenesisSettings } from '#core/chain/settings.ts';
+import { Fence, Seq, Sha256 } from '#core/names.ts';
+import { ChainDamaged } from '#core/sets/manifest.ts';
+import { StaleFence } from '#core/sets/slot.ts';
+import { defineStep, LOCKING_VAULT_ENV } from '#core/step.ts';
+import { VaultUnavailable } from '#core/vault.ts';
 
 const SealSettings = GenesisSettings.extend(KeySecretSettings.shape);
 export type SealSettings = z.infer<typeof SealSettings>;

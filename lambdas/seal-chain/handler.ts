@@ -1,7 +1,7 @@
-import { createLambdaExecutionsClient } from '../../src/aws/deployment/executions.ts';
-import { createLambdaSigner } from '../../src/aws/kms/kms-signer.ts';
-import { readSecretVersion } from '../../src/aws/secrets/key-secrets.ts';
-import { KEY_SECRETS, listKeySecretArns } from '../../src/core/chain/key-secrets.ts';
+import { createLambdaExecutionsClient } from '#aws/deployment/executions.ts';
+import { createLambdaSigner } from '#aws/kms/kms-signer.ts';
+import { readSecretVersion } from '#aws/secrets/key-secrets.ts';
+import { KEY_SECRETS, listKeySecretArns } from '#core/chain/key-secrets.ts';
 import { serve } from '../serve.ts';
 import { withBundledGenesis } from '../shared/bundled-genesis.ts';
 import { createChainOpener } from '../shared/chain-opener.ts';

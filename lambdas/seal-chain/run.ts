@@ -1,20 +1,15 @@
-import { buildExecutionName } from '../../src/core/aws/executions.ts';
-import {
-  type ChainAgreement,
-  type ChainManifest,
-  type ChainRecord,
-  ReorganisedMeanwhile,
-} from '../../src/core/chain/chain.ts';
-import type { InputOf, OutputOf } from '../../src/core/step.ts';
-import type { ChainSource } from '../../src/protocols/ethereum/nodes/chain-source.ts';
-import { recordNodeIds } from '../../src/vault/chain/identity.ts';
-import { type KeySecretPorts, storeKeySecrets } from '../../src/vault/chain/key-secrets.ts';
-import { listUnsealedRecordsContinuingBase, requireAgreement } from '../../src/vault/chain/run-records.ts';
-import { recordSealEvidence } from '../../src/vault/chain/seal-evidence.ts';
-import { sealNextChainManifest } from '../../src/vault/chain/seal-history.ts';
-import type { Document } from '../../src/vault/logs/documents.ts';
-import { findSlotManifest, HISTORY } from '../../src/vault/logs/manifest-log.ts';
-import { confirmLease, endLeaseIfHeld, readLatestLease } from '../../src/vault/records/leases.ts';
+import { buildExecutionName } from '#core/aws/executions.ts';
+import { type ChainAgreement, type ChainManifest, type ChainRecord, ReorganisedMeanwhile } from '#core/chain/chain.ts';
+import type { InputOf, OutputOf } from '#core/step.ts';
+import type { ChainSource } from '#protocols/ethereum/nodes/chain-source.ts';
+import { recordNodeIds } from '#vault/chain/identity.ts';
+import { type KeySecretPorts, storeKeySecrets } from '#vault/chain/key-secrets.ts';
+import { listUnsealedRecordsContinuingBase, requireAgreement } from '#vault/chain/run-records.ts';
+import { recordSealEvidence } from '#vault/chain/seal-evidence.ts';
+import { sealNextChainManifest } from '#vault/chain/seal-history.ts';
+import type { Document } from '#vault/logs/documents.ts';
+import { findSlotManifest, HISTORY } from '#vault/logs/manifest-log.ts';
+import { confirmLease, endLeaseIfHeld, readLatestLease } from '#vault/records/leases.ts';
 import type { ChainPorts } from '../shared/chain-ports.ts';
 import { type TriggerDeliveryPorts, tryStartDeliveryExecution } from '../shared/trigger-delivery.ts';
 import type { sealChain } from './contract.ts';

@@ -1,12 +1,12 @@
 import * as z from 'zod';
-import { KmsUnavailable } from '../../src/core/aws/kms.ts';
-import { Fence, Seq, Sha256 } from '../../src/core/names.ts';
-import { ChainDamaged } from '../../src/core/sets/manifest.ts';
-import { OrderViolated } from '../../src/core/sets/positions.ts';
-import { Run } from '../../src/core/sets/run.ts';
-import { StaleFence } from '../../src/core/sets/slot.ts';
-import { defineStep, LOCKING_VAULT_ENV } from '../../src/core/step.ts';
-import { VaultUnavailable } from '../../src/core/vault.ts';
+import { KmsUnavailable } from '#core/aws/kms.ts';
+import { Fence, Seq, Sha256 } from '#core/names.ts';
+import { ChainDamaged } from '#core/sets/manifest.ts';
+import { OrderViolated } from '#core/sets/positions.ts';
+import { Run } from '#core/sets/run.ts';
+import { StaleFence } from '#core/sets/slot.ts';
+import { defineStep, LOCKING_VAULT_ENV } from '#core/step.ts';
+import { VaultUnavailable } from '#core/vault.ts';
 
 /** Verifies the capture order from the receipts, then signs and writes the manifest, which makes the set exist. */
 export const sealManifest = defineStep({

@@ -1,5 +1,5 @@
-import { createLambdaSigner } from '../../src/aws/kms/kms-signer.ts';
-import { getProtocol } from '../../src/protocols/step-protocols.ts';
+import { createLambdaSigner } from '#aws/kms/kms-signer.ts';
+import { getProtocol } from '#protocols/step-protocols.ts';
 import { serve } from '../serve.ts';
 import { createVaultPorts } from '../vault-ports.ts';
 import { sealManifest } from './contract.ts';

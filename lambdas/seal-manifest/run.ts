@@ -1,11 +1,11 @@
-import { formatSetId } from '../../src/core/names.ts';
-import type { Signer } from '../../src/core/ports.ts';
-import type { InputOf, OutputOf } from '../../src/core/step.ts';
-import type { Protocol } from '../../src/protocols/protocol.ts';
-import { findSlotManifest, SETS } from '../../src/vault/logs/manifest-log.ts';
-import type { StoredManifest } from '../../src/vault/logs/manifests.ts';
-import { confirmLease, endLeaseIfHeld, type LeasePorts, readLatestLease } from '../../src/vault/records/leases.ts';
-import { sealManifest as seal } from '../../src/vault/sets/seal.ts';
+import { formatSetId } from '#core/names.ts';
+import type { Signer } from '#core/ports.ts';
+import type { InputOf, OutputOf } from '#core/step.ts';
+import type { Protocol } from '#protocols/protocol.ts';
+import { findSlotManifest, SETS } from '#vault/logs/manifest-log.ts';
+import type { StoredManifest } from '#vault/logs/manifests.ts';
+import { confirmLease, endLeaseIfHeld, type LeasePorts, readLatestLease } from '#vault/records/leases.ts';
+import { sealManifest as seal } from '#vault/sets/seal.ts';
 import type { sealManifest } from './contract.ts';
 
 export interface SealManifestPorts extends LeasePorts {

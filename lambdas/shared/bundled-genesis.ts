@@ -1,9 +1,9 @@
-import type { Journal } from '../../src/core/ports.ts';
-import { createKeccak256 } from '../../src/protocols/ethereum/blocks/keccak.ts';
-import { readGenesisRules } from '../../src/protocols/ethereum/genesis/rules.ts';
-import { describeGenesisFormError, parseConsensus } from '../../src/protocols/ethereum/seals/consensus.ts';
-import { createSealRules } from '../../src/protocols/ethereum/seals/seal-check.ts';
-import { findGenesisProblems } from '../../src/protocols/ethereum/seals/verify-genesis.ts';
+import type { Journal } from '#core/ports.ts';
+import { createKeccak256 } from '#protocols/ethereum/blocks/keccak.ts';
+import { readGenesisRules } from '#protocols/ethereum/genesis/rules.ts';
+import { describeGenesisFormError, parseConsensus } from '#protocols/ethereum/seals/consensus.ts';
+import { createSealRules } from '#protocols/ethereum/seals/seal-check.ts';
+import { findGenesisProblems } from '#protocols/ethereum/seals/verify-genesis.ts';
 import type { ChainPorts } from './chain-ports.ts';
 
 type ChainOpener = ChainPorts['openChain'];

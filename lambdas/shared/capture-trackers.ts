@@ -1,11 +1,11 @@
 import { ECSClient } from '@aws-sdk/client-ecs';
-import { createAwsClient } from '../../src/aws/clients/create-client.ts';
-import { type CaptureTrackers, combineCaptureTrackers } from '../../src/aws/sets/deployed-captures.ts';
-import { createDumpTracker } from '../../src/aws/sets/dump-tracker.ts';
-import { createFinishedCaptureTracker } from '../../src/aws/sets/lambda-captures.ts';
-import { createRdsTracker } from '../../src/aws/snapshots/captures.ts';
-import { createWorkflowRdsClient } from '../../src/aws/snapshots/client.ts';
-import type { RdsDeps } from '../../src/aws/snapshots/source.ts';
+import { createAwsClient } from '#aws/clients/create-client.ts';
+import { type CaptureTrackers, combineCaptureTrackers } from '#aws/sets/deployed-captures.ts';
+import { createDumpTracker } from '#aws/sets/dump-tracker.ts';
+import { createFinishedCaptureTracker } from '#aws/sets/lambda-captures.ts';
+import { createRdsTracker } from '#aws/snapshots/captures.ts';
+import { createWorkflowRdsClient } from '#aws/snapshots/client.ts';
+import type { RdsDeps } from '#aws/snapshots/source.ts';
 import { createVaultPorts } from '../vault-ports.ts';
 
 /** Trackers with which `start-capture` confirms that earlier captures ended. Dumps need none: the vault has them. */

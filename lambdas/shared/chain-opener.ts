@@ -1,7 +1,7 @@
-import { readSecretValue } from '../../src/aws/secrets/read-secret.ts';
-import type { ChainSource } from '../../src/protocols/ethereum/nodes/chain-source.ts';
-import { openChainSource } from '../../src/protocols/ethereum/nodes/open-chain-source.ts';
-import { type RpcAddress, resolveAuthSecrets } from '../../src/protocols/schema/rpc-address.ts';
+import { readSecretValue } from '#aws/secrets/read-secret.ts';
+import type { ChainSource } from '#protocols/ethereum/nodes/chain-source.ts';
+import { openChainSource } from '#protocols/ethereum/nodes/open-chain-source.ts';
+import { type RpcAddress, resolveAuthSecrets } from '#protocols/schema/rpc-address.ts';
 import { type ChainEnvironment, type DeployedChain, DeployedChains, type DeployedValue } from './deployed-chain.ts';
 
 type Rpc = DeployedChain['monitor'];

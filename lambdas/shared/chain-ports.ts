@@ -1,5 +1,5 @@
-import type { ChainSource } from '../../src/protocols/ethereum/nodes/chain-source.ts';
-import type { LeasePorts } from '../../src/vault/records/leases.ts';
+import type { ChainSource } from '#protocols/ethereum/nodes/chain-source.ts';
+import type { LeasePorts } from '#vault/records/leases.ts';
 
 /** Dependencies shared by all steps of a chain backup. */
 export interface ChainPorts extends LeasePorts {

@@ -1,5 +1,5 @@
 import * as z from 'zod';
-import { FileCompression } from '../../src/core/chain/chain.ts';
+import { FileCompression } from '#core/chain/chain.ts';
 
 const SecretRef = z.strictObject({ secretArn: z.string().startsWith('arn:') });
 const Value = z.union([z.string(), SecretRef]);

@@ -1,9 +1,9 @@
-import { KmsUnavailable } from '../../src/core/aws/kms.ts';
-import { LedgerholdError } from '../../src/core/errors.ts';
-import type { DrillRecord } from '../../src/core/sets/drill.ts';
-import { RdsUnavailable } from '../../src/core/snapshots/rds.ts';
-import { VaultUnavailable } from '../../src/core/vault.ts';
-import { describeTestError } from '../../src/vault/sets/test-outcome.ts';
+import { KmsUnavailable } from '#core/aws/kms.ts';
+import { LedgerholdError } from '#core/errors.ts';
+import type { DrillRecord } from '#core/sets/drill.ts';
+import { RdsUnavailable } from '#core/snapshots/rds.ts';
+import { VaultUnavailable } from '#core/vault.ts';
+import { describeTestError } from '#vault/sets/test-outcome.ts';
 
 export type DrillStepResult = Pick<DrillRecord['steps'][number], 'outcome' | 'text' | 'error'>;
 

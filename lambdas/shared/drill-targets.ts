@@ -1,11 +1,11 @@
-import { buildIsolatedRestoreTarget, type DrillNetwork } from '../../src/core/drills/copies.ts';
-import { formatSetId } from '../../src/core/names.ts';
-import type { RdsTarget } from '../../src/core/restore/rds.ts';
-import { isSnapshotReferenceKey } from '../../src/core/snapshots/janitor.ts';
-import type { Vault } from '../../src/core/vault.ts';
-import { sha256 } from '../../src/io/crypto/digest.ts';
-import { NoSuchSet, readManifest } from '../../src/vault/logs/manifests.ts';
-import { readSnapshotReference } from '../../src/vault/sets/snapshot-reference.ts';
+import { buildIsolatedRestoreTarget, type DrillNetwork } from '#core/drills/copies.ts';
+import { formatSetId } from '#core/names.ts';
+import type { RdsTarget } from '#core/restore/rds.ts';
+import { isSnapshotReferenceKey } from '#core/snapshots/janitor.ts';
+import type { Vault } from '#core/vault.ts';
+import { sha256 } from '#io/crypto/digest.ts';
+import { NoSuchSet, readManifest } from '#vault/logs/manifests.ts';
+import { readSnapshotReference } from '#vault/sets/snapshot-reference.ts';
 
 /** Returns one restore target per snapshot of the set, in manifest order. Components may share a snapshot. */
 export async function loadDrillTargets(

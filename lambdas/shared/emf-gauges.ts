@@ -1,6 +1,6 @@
 import { Metrics } from '@aws-lambda-powertools/metrics';
-import { type Dimension, GAUGES, NAMESPACE } from '../../src/core/alarms/gauges.ts';
-import type { Gauges } from '../../src/core/ports.ts';
+import { type Dimension, GAUGES, NAMESPACE } from '#core/alarms/gauges.ts';
+import type { Gauges } from '#core/ports.ts';
 
 /** Writes metrics to the Lambda's log in Embedded Metric Format, so no CloudWatch API call is needed. */
 export function createEmfGauges(): Gauges {

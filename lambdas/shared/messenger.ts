@@ -9,12 +9,12 @@ import {
   type Observation,
   type OpenProblem,
   trackProblems,
-} from '../../src/core/checks/messages.ts';
-import type { Setup } from '../../src/core/checks/remedy.ts';
-import { type LedgerholdError, readOrElse } from '../../src/core/errors.ts';
-import type { Journal } from '../../src/core/ports.ts';
-import type { VaultPorts } from '../../src/core/vault.ts';
-import { readOpenProblems, storeOpenProblems } from '../../src/vault/records/messages.ts';
+} from '#core/checks/messages.ts';
+import type { Setup } from '#core/checks/remedy.ts';
+import { type LedgerholdError, readOrElse } from '#core/errors.ts';
+import type { Journal } from '#core/ports.ts';
+import type { VaultPorts } from '#core/vault.ts';
+import { readOpenProblems, storeOpenProblems } from '#vault/records/messages.ts';
 
 /** The messages of a function that measures problems, which say what is wrong. Neither method rejects if SNS or the vault fails. */
 export interface Messenger {

@@ -1,5 +1,5 @@
-import type { Executions } from '../../src/core/aws/executions.ts';
-import type { Journal } from '../../src/core/ports.ts';
+import type { Executions } from '#core/aws/executions.ts';
+import type { Journal } from '#core/ports.ts';
 
 export interface TriggerDeliveryPorts {
   /** Starts deliveries. Absent if there are no members or something else starts them. */

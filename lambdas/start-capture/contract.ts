@@ -1,21 +1,21 @@
 import * as z from 'zod';
-import type { Config } from '../../src/config/schema.ts';
-import { EcsUnavailable } from '../../src/core/aws/dump-task.ts';
-import { KmsUnavailable } from '../../src/core/aws/kms.ts';
-import { RestoreUnfinished, SourceReplaced } from '../../src/core/restore/backup-guard.ts';
+import type { Config } from '#config/schema.ts';
+import { EcsUnavailable } from '#core/aws/dump-task.ts';
+import { KmsUnavailable } from '#core/aws/kms.ts';
+import { RestoreUnfinished, SourceReplaced } from '#core/restore/backup-guard.ts';
 import {
   SecretBeingDeleted,
   SecretKeyUnusable,
   SecretsUnavailable,
   SecretUnusable,
-} from '../../src/core/sets/identities-secret.ts';
-import { CaptureFailed, PredecessorNotEnded } from '../../src/core/sets/receipts.ts';
-import { Components, Ticket } from '../../src/core/sets/run.ts';
-import { StaleFence } from '../../src/core/sets/slot.ts';
-import { DatabaseBusy, RdsUnavailable } from '../../src/core/snapshots/rds.ts';
-import { SharedServers, Turn } from '../../src/core/snapshots/turns.ts';
-import { defineStep, LOCKING_VAULT_ENV } from '../../src/core/step.ts';
-import { VaultUnavailable } from '../../src/core/vault.ts';
+} from '#core/sets/identities-secret.ts';
+import { CaptureFailed, PredecessorNotEnded } from '#core/sets/receipts.ts';
+import { Components, Ticket } from '#core/sets/run.ts';
+import { StaleFence } from '#core/sets/slot.ts';
+import { DatabaseBusy, RdsUnavailable } from '#core/snapshots/rds.ts';
+import { SharedServers, Turn } from '#core/snapshots/turns.ts';
+import { defineStep, LOCKING_VAULT_ENV } from '#core/step.ts';
+import { VaultUnavailable } from '#core/vault.ts';
 
 const CaptureSettings = z.strictObject({
   /** `aws.tags` of the config. */

@@ -1,13 +1,13 @@
 import type { ECSClient } from '@aws-sdk/client-ecs';
 import type { SecretsManagerClient } from '@aws-sdk/client-secrets-manager';
-import { type DumpTaskPlacement } from '../../src/aws/sets/dump-captures.ts';
-import { type LambdaStorage } from '../../src/aws/sets/lambda-captures.ts';
-import type { RdsDeps } from '../../src/aws/snapshots/source.ts';
-import type { Probe } from '../../src/core/aws/probe.ts';
-import type { CaptureOrder, Journal } from '../../src/core/ports.ts';
-import { type Http, type HttpSettings } from '../../src/io/http/http.ts';
-import type { OutboundAllowlist } from '../../src/io/http/http-guard.ts';
-import type { TokenCache } from '../../src/io/http/token-cache.ts';
+import { type DumpTaskPlacement } from '#aws/sets/dump-captures.ts';
+import { type LambdaStorage } from '#aws/sets/lambda-captures.ts';
+import type { RdsDeps } from '#aws/snapshots/source.ts';
+import type { Probe } from '#core/aws/probe.ts';
+import type { CaptureOrder, Journal } from '#core/ports.ts';
+import { type Http, type HttpSettings } from '#io/http/http.ts';
+import type { OutboundAllowlist } from '#io/http/http-guard.ts';
+import type { TokenCache } from '#io/http/token-cache.ts';
 
 /** The AWS clients and deployment settings that captures need. */
 export interface CaptureDeps extends LambdaStorage, RdsDeps {

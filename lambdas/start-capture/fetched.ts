@@ -1,11 +1,11 @@
-import { readSecretValue } from '../../src/aws/secrets/read-secret.ts';
-import { NotInLambda } from '../../src/aws/sets/deployed-captures.ts';
-import type { StoreBytes } from '../../src/aws/sets/lambda-captures.ts';
-import type { FetchedSource } from '../../src/core/aws/capture-sources.ts';
-import type { CaptureOrder } from '../../src/core/ports.ts';
-import { type Captured, CaptureFailed } from '../../src/core/sets/receipts.ts';
-import { getAwsCaptures } from '../../src/protocols/captures-on-aws.ts';
-import { storeAbsentIdentitiesMarker } from '../../src/vault/sets/absent-identities.ts';
+import { readSecretValue } from '#aws/secrets/read-secret.ts';
+import { NotInLambda } from '#aws/sets/deployed-captures.ts';
+import type { StoreBytes } from '#aws/sets/lambda-captures.ts';
+import type { FetchedSource } from '#core/aws/capture-sources.ts';
+import type { CaptureOrder } from '#core/ports.ts';
+import { type Captured, CaptureFailed } from '#core/sets/receipts.ts';
+import { getAwsCaptures } from '#protocols/captures-on-aws.ts';
+import { storeAbsentIdentitiesMarker } from '#vault/sets/absent-identities.ts';
 import type { CaptureDeps } from './deps.ts';
 import { createCaptureHttp } from './outbound.ts';
 

@@ -1,21 +1,17 @@
-import type { DatabaseReader } from '../../src/core/aws/probe.ts';
-import { getErrorMessage, LedgerholdError } from '../../src/core/errors.ts';
-import { toInstant } from '../../src/core/names.ts';
-import type { CaptureOrder, Clock } from '../../src/core/ports.ts';
-import { getSourceIds } from '../../src/core/restore/source-ids.ts';
-import type { Reading } from '../../src/core/sets/positions.ts';
-import { BASELINE_SEARCH_BUDGET, PROBE_NOTE, type ProbeResult } from '../../src/core/sets/probed.ts';
-import type { Vault } from '../../src/core/vault.ts';
-import { NoSuchDatabase } from '../../src/io/postgres/errors.ts';
-import { buildSchemaNotes, parseSchemaNotes, SCHEMA_NOTE } from '../../src/protocols/canton/schema.ts';
-import type { Protocol } from '../../src/protocols/protocol.ts';
-import {
-  createValidatingPositionReader,
-  ForeignDatabase,
-  WrongDatabase,
-} from '../../src/protocols/readers/position-reader.ts';
-import { readCommitmentsNote } from '../../src/vault/sets/commitments.ts';
-import { findNewestManifest, readManifestsNewestFirst } from '../../src/vault/sets/newest.ts';
+import type { DatabaseReader } from '#core/aws/probe.ts';
+import { getErrorMessage, LedgerholdError } from '#core/errors.ts';
+import { toInstant } from '#core/names.ts';
+import type { CaptureOrder, Clock } from '#core/ports.ts';
+import { getSourceIds } from '#core/restore/source-ids.ts';
+import type { Reading } from '#core/sets/positions.ts';
+import { BASELINE_SEARCH_BUDGET, PROBE_NOTE, type ProbeResult } from '#core/sets/probed.ts';
+import type { Vault } from '#core/vault.ts';
+import { NoSuchDatabase } from '#io/postgres/errors.ts';
+import { buildSchemaNotes, parseSchemaNotes, SCHEMA_NOTE } from '#protocols/canton/schema.ts';
+import type { Protocol } from '#protocols/protocol.ts';
+import { createValidatingPositionReader, ForeignDatabase, WrongDatabase } from '#protocols/readers/position-reader.ts';
+import { readCommitmentsNote } from '#vault/sets/commitments.ts';
+import { findNewestManifest, readManifestsNewestFirst } from '#vault/sets/newest.ts';
 
 export interface InspectPorts {
   readonly reader: Pick<DatabaseReader, 'readPositions' | 'readNotes' | 'readCommitments'>;

@@ -1,6 +1,6 @@
-import { createGuardedHttp, type Http, type HttpSettings } from '../../src/io/http/http.ts';
-import { AddressRefused, OriginNotAllowed } from '../../src/io/http/http-errors.ts';
-import type { OutboundAllowlist } from '../../src/io/http/http-guard.ts';
+import { createGuardedHttp, type Http, type HttpSettings } from '#io/http/http.ts';
+import { AddressRefused, OriginNotAllowed } from '#io/http/http-errors.ts';
+import type { OutboundAllowlist } from '#io/http/http-guard.ts';
 import type { CaptureDeps } from './deps.ts';
 
 const VPC_REMEDY =

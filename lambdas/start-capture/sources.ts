@@ -1,10 +1,10 @@
-import { readSecretValue } from '../../src/aws/secrets/read-secret.ts';
-import { ENDED } from '../../src/aws/sets/deployed-captures.ts';
-import type { DeployedSource } from '../../src/aws/sets/deployed-source.ts';
-import { createDumpTaskSource } from '../../src/aws/sets/dump-captures.ts';
-import { createLambdaSource, type LambdaSource, type StoreBytes } from '../../src/aws/sets/lambda-captures.ts';
-import { storeCandidateSecretVersion } from '../../src/aws/sets/secrets-store.ts';
-import { createRdsSource } from '../../src/aws/snapshots/captures.ts';
+import { readSecretValue } from '#aws/secrets/read-secret.ts';
+import { ENDED } from '#aws/sets/deployed-captures.ts';
+import type { DeployedSource } from '#aws/sets/deployed-source.ts';
+import { createDumpTaskSource } from '#aws/sets/dump-captures.ts';
+import { createLambdaSource, type LambdaSource, type StoreBytes } from '#aws/sets/lambda-captures.ts';
+import { storeCandidateSecretVersion } from '#aws/sets/secrets-store.ts';
+import { createRdsSource } from '#aws/snapshots/captures.ts';
 import {
   type CaptureSource,
   type DumpCaptureSource,
@@ -12,10 +12,10 @@ import {
   formatDumpAddress,
   type IdentitiesSource,
   type KeptIdentities,
-} from '../../src/core/aws/capture-sources.ts';
-import { getIdentitiesSecretName } from '../../src/core/aws/deployed-names.ts';
-import { ignoreError, type LedgerholdError } from '../../src/core/errors.ts';
-import type { CaptureOrder } from '../../src/core/ports.ts';
+} from '#core/aws/capture-sources.ts';
+import { getIdentitiesSecretName } from '#core/aws/deployed-names.ts';
+import { ignoreError, type LedgerholdError } from '#core/errors.ts';
+import type { CaptureOrder } from '#core/ports.ts';
 import {
   buildSecretNotes,
   getComponentSecretName,
@@ -23,13 +23,13 @@ import {
   SecretKeyUnusable,
   SecretUnusable,
   type StoredSecret,
-} from '../../src/core/sets/identities-secret.ts';
-import type { Captured } from '../../src/core/sets/receipts.ts';
-import { toRdsRef } from '../../src/core/snapshots/snapshots.ts';
-import { addAppStatus } from '../../src/protocols/splice/app-status.ts';
-import { captureIdentities, getIdentitiesEndpoint } from '../../src/protocols/splice/identities.ts';
-import { fetchScanFacts } from '../../src/protocols/splice/scan.ts';
-import { storeAbsentIdentitiesMarker } from '../../src/vault/sets/absent-identities.ts';
+} from '#core/sets/identities-secret.ts';
+import type { Captured } from '#core/sets/receipts.ts';
+import { toRdsRef } from '#core/snapshots/snapshots.ts';
+import { addAppStatus } from '#protocols/splice/app-status.ts';
+import { captureIdentities, getIdentitiesEndpoint } from '#protocols/splice/identities.ts';
+import { fetchScanFacts } from '#protocols/splice/scan.ts';
+import { storeAbsentIdentitiesMarker } from '#vault/sets/absent-identities.ts';
 import type { CaptureDeps } from './deps.ts';
 import { captureComponentOverHttp } from './fetched.ts';
 import { createCaptureHttp } from './outbound.ts';

@@ -1,8 +1,8 @@
 import type { SecretsManagerClient } from '@aws-sdk/client-secrets-manager';
-import { createTokenSecret } from '../../src/aws/secrets/token-secret.ts';
-import { getTokenSecretName } from '../../src/core/aws/deployed-names.ts';
-import type { CaptureOrder } from '../../src/core/ports.ts';
-import { createTokenCache, type TokenCache } from '../../src/io/http/token-cache.ts';
+import { createTokenSecret } from '#aws/secrets/token-secret.ts';
+import { getTokenSecretName } from '#core/aws/deployed-names.ts';
+import type { CaptureOrder } from '#core/ports.ts';
+import { createTokenCache, type TokenCache } from '#io/http/token-cache.ts';
 
 /** Gives each node a cache for the life of this Lambda. Those in `nodesWithSecret` also keep their token beyond it. */
 export function createNodeTokenCaches(

@@ -1,8 +1,8 @@
-import { ignoreViolation } from '../../src/core/errors.ts';
-import { toInstant } from '../../src/core/names.ts';
-import type { Lease } from '../../src/core/sets/manifest.ts';
-import { isLeaseValid } from '../../src/core/sets/slot.ts';
-import { DatabaseBusy } from '../../src/core/snapshots/rds.ts';
+import { ignoreViolation } from '#core/errors.ts';
+import { toInstant } from '#core/names.ts';
+import type { Lease } from '#core/sets/manifest.ts';
+import { isLeaseValid } from '#core/sets/slot.ts';
+import { DatabaseBusy } from '#core/snapshots/rds.ts';
 import {
   formatQueueRank,
   getTurnWaitSeconds,
@@ -10,15 +10,15 @@ import {
   type QueuedCapture,
   type SharedServers,
   type Turn,
-} from '../../src/core/snapshots/turns.ts';
-import { getAgeSeconds } from '../../src/core/time/age.ts';
-import type { VaultPorts } from '../../src/core/vault.ts';
-import { mapConcurrent } from '../../src/io/async/map-concurrent.ts';
-import { hasSeenProgress } from '../../src/vault/copies/seen-progress.ts';
-import { getReceiptKey } from '../../src/vault/layout/layout.ts';
-import { readManifestIfIntact } from '../../src/vault/logs/manifests.ts';
-import { readLatestLease, readLease } from '../../src/vault/records/leases.ts';
-import { listNewestLeaseKeys } from '../../src/vault/sets/slots.ts';
+} from '#core/snapshots/turns.ts';
+import { getAgeSeconds } from '#core/time/age.ts';
+import type { VaultPorts } from '#core/vault.ts';
+import { mapConcurrent } from '#io/async/map-concurrent.ts';
+import { hasSeenProgress } from '#vault/copies/seen-progress.ts';
+import { getReceiptKey } from '#vault/layout/layout.ts';
+import { readManifestIfIntact } from '#vault/logs/manifests.ts';
+import { readLatestLease, readLease } from '#vault/records/leases.ts';
+import { listNewestLeaseKeys } from '#vault/sets/slots.ts';
 
 export interface TurnPorts extends VaultPorts {
   readonly sharedServers?: SharedServers;

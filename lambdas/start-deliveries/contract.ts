@@ -1,8 +1,8 @@
 import * as z from 'zod';
-import { ExecutionNameTaken, StepFunctionsRefused, StepFunctionsUnavailable } from '../../src/core/aws/executions.ts';
-import { MemberId } from '../../src/core/members/members.ts';
-import { MEMBERS_PER_PAGE } from '../../src/core/members/pages.ts';
-import { defineStep } from '../../src/core/step.ts';
+import { ExecutionNameTaken, StepFunctionsRefused, StepFunctionsUnavailable } from '#core/aws/executions.ts';
+import { MemberId } from '#core/members/members.ts';
+import { MEMBERS_PER_PAGE } from '#core/members/pages.ts';
+import { defineStep } from '#core/step.ts';
 
 /** Starts an execution for each member of a page, unless one is running. */
 export const startDeliveries = defineStep({

@@ -1,4 +1,4 @@
-import { createLambdaExecutionsClient } from '../../src/aws/deployment/executions.ts';
+import { createLambdaExecutionsClient } from '#aws/deployment/executions.ts';
 import { serve } from '../serve.ts';
 import { startDeliveries } from './contract.ts';
 import { run } from './run.ts';

@@ -1,8 +1,8 @@
-import { buildMemberExecutionName } from '../../src/core/aws/deployed-names.ts';
-import { ExecutionNameTaken, type Executions } from '../../src/core/aws/executions.ts';
-import type { MemberId } from '../../src/core/members/members.ts';
-import type { Clock } from '../../src/core/ports.ts';
-import type { InputOf, OutputOf } from '../../src/core/step.ts';
+import { buildMemberExecutionName } from '#core/aws/deployed-names.ts';
+import { ExecutionNameTaken, type Executions } from '#core/aws/executions.ts';
+import type { MemberId } from '#core/members/members.ts';
+import type { Clock } from '#core/ports.ts';
+import type { InputOf, OutputOf } from '#core/step.ts';
 import type { startDeliveries } from './contract.ts';
 
 export interface StartDeliveriesPorts {

@@ -1,10 +1,10 @@
 import * as z from 'zod';
-import { CaptureSource } from '../../src/core/aws/capture-sources.ts';
-import { ChainRun } from '../../src/core/chain/chain.ts';
-import { ChainTick } from '../../src/core/chain/settings.ts';
-import { NodeName } from '../../src/core/names.ts';
-import { Run } from '../../src/core/sets/run.ts';
-import { defineStep, VAULT_ENV } from '../../src/core/step.ts';
+import { CaptureSource } from '#core/aws/capture-sources.ts';
+import { ChainRun } from '#core/chain/chain.ts';
+import { ChainTick } from '#core/chain/settings.ts';
+import { NodeName } from '#core/names.ts';
+import { Run } from '#core/sets/run.ts';
+import { defineStep, VAULT_ENV } from '#core/step.ts';
 
 /** A node with a schedule: the input of its runs without slot and reason, and its sources by component. */
 export const ScheduledNode = z.strictObject({

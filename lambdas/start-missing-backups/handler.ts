@@ -1,10 +1,10 @@
-import { createLambdaExecutionsClient, fetchMachineCreationDate } from '../../src/aws/deployment/executions.ts';
-import { openProbe } from '../../src/aws/deployment/probe.ts';
-import { createLambdaSigner } from '../../src/aws/kms/kms-signer.ts';
-import { createRdsClient } from '../../src/aws/snapshots/client.ts';
-import { fetchHighestSnapshotQuotaPercent } from '../../src/aws/snapshots/quotas.ts';
-import { requireSourceUsableInTurn } from '../../src/aws/snapshots/source.ts';
-import { createGuardedHttp } from '../../src/io/http/http.ts';
+import { createLambdaExecutionsClient, fetchMachineCreationDate } from '#aws/deployment/executions.ts';
+import { openProbe } from '#aws/deployment/probe.ts';
+import { createLambdaSigner } from '#aws/kms/kms-signer.ts';
+import { createRdsClient } from '#aws/snapshots/client.ts';
+import { fetchHighestSnapshotQuotaPercent } from '#aws/snapshots/quotas.ts';
+import { requireSourceUsableInTurn } from '#aws/snapshots/source.ts';
+import { createGuardedHttp } from '#io/http/http.ts';
 import { serve } from '../serve.ts';
 import { createVaultPorts } from '../vault-ports.ts';
 import { startMissingBackups } from './contract.ts';

@@ -1,42 +1,37 @@
-import { ALARMS } from '../../src/core/alarms/alarms.ts';
-import { isUnderWay, type Maintenance } from '../../src/core/alarms/maintenance.ts';
-import { listCaptureAddresses, listRdsSources } from '../../src/core/aws/capture-sources.ts';
-import { buildExecutionName, type Executions } from '../../src/core/aws/executions.ts';
-import { findLatestDueSlot } from '../../src/core/chain/settings.ts';
-import { LedgerholdError, tryRead } from '../../src/core/errors.ts';
-import { RDS } from '../../src/core/kinds/rds.ts';
-import type { NodeName } from '../../src/core/names.ts';
-import type { Journal } from '../../src/core/ports.ts';
-import { getSourceIds } from '../../src/core/restore/source-ids.ts';
+import { ALARMS } from '#core/alarms/alarms.ts';
+import { isUnderWay, type Maintenance } from '#core/alarms/maintenance.ts';
+import { listCaptureAddresses, listRdsSources } from '#core/aws/capture-sources.ts';
+import { buildExecutionName, type Executions } from '#core/aws/executions.ts';
+import { findLatestDueSlot } from '#core/chain/settings.ts';
+import { LedgerholdError, tryRead } from '#core/errors.ts';
+import { RDS } from '#core/kinds/rds.ts';
+import type { NodeName } from '#core/names.ts';
+import type { Journal } from '#core/ports.ts';
+import { getSourceIds } from '#core/restore/source-ids.ts';
 import {
   type CantonInventory,
   describeChangesSinceBackup,
   getBackupInventory,
   isKnown,
-} from '../../src/core/rotation/inventory.ts';
-import { getIdentitiesState } from '../../src/core/sets/absent-identities.ts';
-import {
-  type BackupAttempts,
-  type BackupNeed,
-  chooseBackupNeed,
-  listBackupNeeds,
-} from '../../src/core/sets/extra-backup.ts';
-import type { Manifest } from '../../src/core/sets/manifest.ts';
-import { isUnanswered } from '../../src/core/sets/unanswered.ts';
-import { SnapshotsUnavailable } from '../../src/core/snapshots/janitor.ts';
-import { isQuotaTight } from '../../src/core/snapshots/quota.ts';
-import { type SnapshotKind, type SourceSettings, toRdsRef } from '../../src/core/snapshots/snapshots.ts';
-import type { InputOf, OutputOf } from '../../src/core/step.ts';
-import { findLastCronStart } from '../../src/core/time/cron.ts';
-import { toSlot } from '../../src/core/time/schedule.ts';
-import { mapConcurrent } from '../../src/io/async/map-concurrent.ts';
-import { findNewestChainManifest } from '../../src/vault/chain/newest-history.ts';
-import { readStoredOrDefaultSettings } from '../../src/vault/chain/settings.ts';
-import { getSlotRunsPrefix } from '../../src/vault/layout/layout.ts';
-import type { LeasePorts } from '../../src/vault/records/leases.ts';
-import { readMaintenanceIfAny } from '../../src/vault/records/maintenance.ts';
-import { compareBackup, mayHideLoss, readBackupAttempts } from '../../src/vault/sets/extra-backup.ts';
-import { findNewestManifest } from '../../src/vault/sets/newest.ts';
+} from '#core/rotation/inventory.ts';
+import { getIdentitiesState } from '#core/sets/absent-identities.ts';
+import { type BackupAttempts, type BackupNeed, chooseBackupNeed, listBackupNeeds } from '#core/sets/extra-backup.ts';
+import type { Manifest } from '#core/sets/manifest.ts';
+import { isUnanswered } from '#core/sets/unanswered.ts';
+import { SnapshotsUnavailable } from '#core/snapshots/janitor.ts';
+import { isQuotaTight } from '#core/snapshots/quota.ts';
+import { type SnapshotKind, type SourceSettings, toRdsRef } from '#core/snapshots/snapshots.ts';
+import type { InputOf, OutputOf } from '#core/step.ts';
+import { findLastCronStart } from '#core/time/cron.ts';
+import { toSlot } from '#core/time/schedule.ts';
+import { mapConcurrent } from '#io/async/map-concurrent.ts';
+import { findNewestChainManifest } from '#vault/chain/newest-history.ts';
+import { readStoredOrDefaultSettings } from '#vault/chain/settings.ts';
+import { getSlotRunsPrefix } from '#vault/layout/layout.ts';
+import type { LeasePorts } from '#vault/records/leases.ts';
+import { readMaintenanceIfAny } from '#vault/records/maintenance.ts';
+import { compareBackup, mayHideLoss, readBackupAttempts } from '#vault/sets/extra-backup.ts';
+import { findNewestManifest } from '#vault/sets/newest.ts';
 import type { ScheduledChain, ScheduledNode, startMissingBackups } from './contract.ts';
 
 interface InspectedSource {

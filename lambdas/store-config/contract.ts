@@ -1,7 +1,7 @@
 import * as z from 'zod';
-import { NetworkName, NodeName } from '../../src/core/names.ts';
-import { defineStep, LOCKING_VAULT_ENV } from '../../src/core/step.ts';
-import { VaultUnavailable } from '../../src/core/vault.ts';
+import { NetworkName, NodeName } from '#core/names.ts';
+import { defineStep, LOCKING_VAULT_ENV } from '#core/step.ts';
+import { VaultUnavailable } from '#core/vault.ts';
 
 /** Stores the deployment's config in the vault, if it has changed. */
 export const storeDeployedConfig = defineStep({

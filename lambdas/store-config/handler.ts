@@ -1,4 +1,4 @@
-import { createLambdaSigner } from '../../src/aws/kms/kms-signer.ts';
+import { createLambdaSigner } from '#aws/kms/kms-signer.ts';
 import { serve } from '../serve.ts';
 import { createVaultPorts } from '../vault-ports.ts';
 import { storeDeployedConfig } from './contract.ts';

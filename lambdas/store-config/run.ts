@@ -1,8 +1,8 @@
-import { toInstant } from '../../src/core/names.ts';
-import type { InputOf, OutputOf } from '../../src/core/step.ts';
-import { readVaultFormat } from '../../src/vault/logs/format.ts';
-import type { SigningPorts } from '../../src/vault/logs/trust.ts';
-import { storeConfig } from '../../src/vault/records/configs.ts';
+import { toInstant } from '#core/names.ts';
+import type { InputOf, OutputOf } from '#core/step.ts';
+import { readVaultFormat } from '#vault/logs/format.ts';
+import type { SigningPorts } from '#vault/logs/trust.ts';
+import { storeConfig } from '#vault/records/configs.ts';
 import type { storeDeployedConfig } from './contract.ts';
 
 export async function run(

@@ -1,7 +1,7 @@
 import * as z from 'zod';
-import { ChainRun } from '../../src/core/chain/chain.ts';
-import { KeySecretSettings } from '../../src/core/chain/key-secrets.ts';
-import { defineStep, LOCKING_VAULT_ENV } from '../../src/core/step.ts';
+import { ChainRun } from '#core/chain/chain.ts';
+import { KeySecretSettings } from '#core/chain/key-secrets.ts';
+import { defineStep, LOCKING_VAULT_ENV } from '#core/step.ts';
 
 /** Stores the validators' keys after a run that has failed, as `seal-chain` does in one that succeeds. */
 export const storeKeys = defineStep({

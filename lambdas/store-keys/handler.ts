@@ -1,6 +1,6 @@
-import { createLambdaSigner } from '../../src/aws/kms/kms-signer.ts';
-import { readSecretVersion } from '../../src/aws/secrets/key-secrets.ts';
-import { KEY_SECRETS, listKeySecretArns } from '../../src/core/chain/key-secrets.ts';
+import { createLambdaSigner } from '#aws/kms/kms-signer.ts';
+import { readSecretVersion } from '#aws/secrets/key-secrets.ts';
+import { KEY_SECRETS, listKeySecretArns } from '#core/chain/key-secrets.ts';
 import { serve } from '../serve.ts';
 import { createChainOpener } from '../shared/chain-opener.ts';
 import { createVaultPorts } from '../vault-ports.ts';

@@ -1,5 +1,5 @@
-import type { InputOf, OutputOf } from '../../src/core/step.ts';
-import { type KeySecretPorts, storeKeySecrets } from '../../src/vault/chain/key-secrets.ts';
+import type { InputOf, OutputOf } from '#core/step.ts';
+import { type KeySecretPorts, storeKeySecrets } from '#vault/chain/key-secrets.ts';
 import type { ChainPorts } from '../shared/chain-ports.ts';
 import type { storeKeys } from './contract.ts';
 

@@ -1,10 +1,10 @@
 import * as z from 'zod';
-import { WatchedNode } from '../../src/core/checks/watched-node.ts';
-import { defineError } from '../../src/core/errors.ts';
-import { RetentionPolicy } from '../../src/core/sets/retention-policy.ts';
-import { SnapshotsUnavailable } from '../../src/core/snapshots/janitor.ts';
-import { defineStep, VAULT_ENV } from '../../src/core/step.ts';
-import { VaultUnavailable } from '../../src/core/vault.ts';
+import { WatchedNode } from '#core/checks/watched-node.ts';
+import { defineError } from '#core/errors.ts';
+import { RetentionPolicy } from '#core/sets/retention-policy.ts';
+import { SnapshotsUnavailable } from '#core/snapshots/janitor.ts';
+import { defineStep, VAULT_ENV } from '#core/step.ts';
+import { VaultUnavailable } from '#core/vault.ts';
 
 /** The name of the task state with the snapshot copies that the last call saw. */
 export const SEEN_COPIES = 'all.snapshot-copies';

@@ -1,5 +1,5 @@
-import { createRdsClient } from '../../src/aws/snapshots/client.ts';
-import { createCopyStore } from '../../src/aws/snapshots/copy-store.ts';
+import { createRdsClient } from '#aws/snapshots/client.ts';
+import { createCopyStore } from '#aws/snapshots/copy-store.ts';
 import { serve } from '../serve.ts';
 import { createVersionedVaultPorts } from '../versioned-vault-ports.ts';
 import { watchCopies } from './contract.ts';

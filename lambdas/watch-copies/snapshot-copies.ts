@@ -1,17 +1,17 @@
 /** The audit sees only the bucket. This finds the snapshot copies that were deleted in RDS, also those of retired nodes. */
 
 import * as z from 'zod';
-import { hasNumber } from '../../src/core/audit/audit.ts';
-import { type CopyStore, formatBackup, type StoredCopy } from '../../src/core/copies/copy-retention.ts';
-import { COPY_DRILLS_PREFIX } from '../../src/core/drills/copies.ts';
-import { listSnapshotReferences } from '../../src/core/kinds/rds.ts';
-import type { Vault } from '../../src/core/vault.ts';
-import { filterConcurrent } from '../../src/vault/access/concurrency.ts';
-import { getTombstoneKey } from '../../src/vault/layout/layout.ts';
-import { listVaultSubfolderNames } from '../../src/vault/logs/manifests.ts';
-import { openTaskState } from '../../src/vault/records/task-state.ts';
-import { findNewestManifest } from '../../src/vault/sets/newest.ts';
-import { openOwnRemovalLog } from '../../src/vault/sets/removals.ts';
+import { hasNumber } from '#core/audit/audit.ts';
+import { type CopyStore, formatBackup, type StoredCopy } from '#core/copies/copy-retention.ts';
+import { COPY_DRILLS_PREFIX } from '#core/drills/copies.ts';
+import { listSnapshotReferences } from '#core/kinds/rds.ts';
+import type { Vault } from '#core/vault.ts';
+import { filterConcurrent } from '#vault/access/concurrency.ts';
+import { getTombstoneKey } from '#vault/layout/layout.ts';
+import { listVaultSubfolderNames } from '#vault/logs/manifests.ts';
+import { openTaskState } from '#vault/records/task-state.ts';
+import { findNewestManifest } from '#vault/sets/newest.ts';
+import { openOwnRemovalLog } from '#vault/sets/removals.ts';
 import { SEEN_COPIES } from './contract.ts';
 
 /** A backup, and how many of its snapshots have a copy. */

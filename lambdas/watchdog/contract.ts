@@ -1,9 +1,9 @@
 import * as z from 'zod';
-import { MessageTest } from '../../src/core/checks/messages.ts';
-import { WatchedNode } from '../../src/core/checks/watched-node.ts';
-import { NetworkName } from '../../src/core/names.ts';
-import { DeclaredQuotas } from '../../src/core/snapshots/quota.ts';
-import { defineStep, VAULT_ENV } from '../../src/core/step.ts';
+import { MessageTest } from '#core/checks/messages.ts';
+import { WatchedNode } from '#core/checks/watched-node.ts';
+import { NetworkName } from '#core/names.ts';
+import { DeclaredQuotas } from '#core/snapshots/quota.ts';
+import { defineStep, VAULT_ENV } from '#core/step.ts';
 
 /** Measures in the vault whether every node could be restored now, writes metrics, and sends new problems. */
 export const watchdog = defineStep({

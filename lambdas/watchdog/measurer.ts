@@ -1,7 +1,7 @@
-import { ALARMS, type AlarmName } from '../../src/core/alarms/alarms.ts';
-import type { MessageFinding } from '../../src/core/checks/messages.ts';
-import { getErrorMessage, LedgerholdError } from '../../src/core/errors.ts';
-import type { Journal } from '../../src/core/ports.ts';
+import { ALARMS, type AlarmName } from '#core/alarms/alarms.ts';
+import type { MessageFinding } from '#core/checks/messages.ts';
+import { getErrorMessage, LedgerholdError } from '#core/errors.ts';
+import type { Journal } from '#core/ports.ts';
 
 type Subject = Readonly<{ node?: string; key?: string }>;
 

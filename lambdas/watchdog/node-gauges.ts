@@ -1,18 +1,18 @@
-import { type AwsAlarm, RPO_FACTOR } from '../../src/core/alarms/alarms.ts';
-import type { GaugeName } from '../../src/core/alarms/gauges.ts';
-import type { HealthFinding } from '../../src/core/checks/findings.ts';
-import { isAlarmWaiting, isOutage } from '../../src/core/checks/results.ts';
-import type { WatchedNode } from '../../src/core/checks/watched-node.ts';
-import type { Gauges } from '../../src/core/ports.ts';
-import { isLeaseValid } from '../../src/core/sets/slot.ts';
-import { getAgeSeconds } from '../../src/core/time/age.ts';
-import { isInFuture } from '../../src/core/time/future.ts';
-import { getLossLimitSeconds } from '../../src/core/time/loss-limit.ts';
-import { CHAIN_COMPONENT } from '../../src/vault/checks/chain.ts';
-import type { Inspector } from '../../src/vault/checks/inspect.ts';
-import type { CheckedNode } from '../../src/vault/checks/ports.ts';
-import { measureScheduleSilence } from '../../src/vault/checks/schedule.ts';
-import { readAdoptionMarks } from '../../src/vault/sets/adoptions.ts';
+import { type AwsAlarm, RPO_FACTOR } from '#core/alarms/alarms.ts';
+import type { GaugeName } from '#core/alarms/gauges.ts';
+import type { HealthFinding } from '#core/checks/findings.ts';
+import { isAlarmWaiting, isOutage } from '#core/checks/results.ts';
+import type { WatchedNode } from '#core/checks/watched-node.ts';
+import type { Gauges } from '#core/ports.ts';
+import { isLeaseValid } from '#core/sets/slot.ts';
+import { getAgeSeconds } from '#core/time/age.ts';
+import { isInFuture } from '#core/time/future.ts';
+import { getLossLimitSeconds } from '#core/time/loss-limit.ts';
+import { CHAIN_COMPONENT } from '#vault/checks/chain.ts';
+import type { Inspector } from '#vault/checks/inspect.ts';
+import type { CheckedNode } from '#vault/checks/ports.ts';
+import { measureScheduleSilence } from '#vault/checks/schedule.ts';
+import { readAdoptionMarks } from '#vault/sets/adoptions.ts';
 
 /** The alarms that CloudWatch has for each node, and the gauge that counts their findings. */
 const COUNTED_ALARMS = {

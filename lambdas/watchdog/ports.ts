@@ -1,10 +1,10 @@
-import type { SnapshotInventory } from '../../src/core/copies/copies.ts';
-import type { Clock } from '../../src/core/ports.ts';
-import type { SnapshotQuotas } from '../../src/core/snapshots/quota.ts';
-import type { RdsRef } from '../../src/core/snapshots/snapshots.ts';
-import type { Vault } from '../../src/core/vault.ts';
-import type { KeyPorts } from '../../src/vault/checks/keys.ts';
-import type { VaultCheckPorts } from '../../src/vault/checks/ports.ts';
+import type { SnapshotInventory } from '#core/copies/copies.ts';
+import type { Clock } from '#core/ports.ts';
+import type { SnapshotQuotas } from '#core/snapshots/quota.ts';
+import type { RdsRef } from '#core/snapshots/snapshots.ts';
+import type { Vault } from '#core/vault.ts';
+import type { KeyPorts } from '#vault/checks/keys.ts';
+import type { VaultCheckPorts } from '#vault/checks/ports.ts';
 import type { Messenger } from '../shared/messenger.ts';
 import type { ReplicationPorts } from './watch-replication.ts';
 

@@ -1,10 +1,10 @@
-import type { MessageFinding } from '../../src/core/checks/messages.ts';
-import type { WatchedNode } from '../../src/core/checks/watched-node.ts';
-import type { Gauges, Journal } from '../../src/core/ports.ts';
-import { listReplicationConcerns, type Replicated } from '../../src/core/replication/posture.ts';
-import { detectRdsReplication, type RdsReplicationInfo } from '../../src/core/replication/rds-replication.ts';
-import { type SnapshotKind, toRdsRef } from '../../src/core/snapshots/snapshots.ts';
-import type { Protocol } from '../../src/protocols/protocol.ts';
+import type { MessageFinding } from '#core/checks/messages.ts';
+import type { WatchedNode } from '#core/checks/watched-node.ts';
+import type { Gauges, Journal } from '#core/ports.ts';
+import { listReplicationConcerns, type Replicated } from '#core/replication/posture.ts';
+import { detectRdsReplication, type RdsReplicationInfo } from '#core/replication/rds-replication.ts';
+import { type SnapshotKind, toRdsRef } from '#core/snapshots/snapshots.ts';
+import type { Protocol } from '#protocols/protocol.ts';
 import { toMeasuredFinding } from './measurer.ts';
 
 export interface ReplicationPorts {

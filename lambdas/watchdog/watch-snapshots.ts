@@ -1,28 +1,28 @@
-import { ALARMS } from '../../src/core/alarms/alarms.ts';
-import type { MessageFinding } from '../../src/core/checks/messages.ts';
-import type { SnapshotInventory } from '../../src/core/copies/copies.ts';
-import { readOrElse } from '../../src/core/errors.ts';
-import { listData } from '../../src/core/kinds/kinds.ts';
-import type { Gauges } from '../../src/core/ports.ts';
-import type { Manifest } from '../../src/core/sets/manifest.ts';
-import { SnapshotsUnavailable } from '../../src/core/snapshots/janitor.ts';
+import { ALARMS } from '#core/alarms/alarms.ts';
+import type { MessageFinding } from '#core/checks/messages.ts';
+import type { SnapshotInventory } from '#core/copies/copies.ts';
+import { readOrElse } from '#core/errors.ts';
+import { listData } from '#core/kinds/kinds.ts';
+import type { Gauges } from '#core/ports.ts';
+import type { Manifest } from '#core/sets/manifest.ts';
+import { SnapshotsUnavailable } from '#core/snapshots/janitor.ts';
 import {
   type DeclaredQuotas,
   describeOverstatedQuotas,
   formatQuotaRequest,
   getHighestQuotaPercent,
-} from '../../src/core/snapshots/quota.ts';
-import { type RdsRef, SnapshotKind } from '../../src/core/snapshots/snapshots.ts';
-import type { InputOf } from '../../src/core/step.ts';
-import type { Finding } from '../../src/core/verify/proof.ts';
-import { mapConcurrent } from '../../src/io/async/map-concurrent.ts';
-import { memoizeFirstCall } from '../../src/io/async/memoize.ts';
-import { hasAllCopies } from '../../src/vault/copies/usable-copy.ts';
-import { listVaultSubfolderNames } from '../../src/vault/logs/manifests.ts';
-import { findNewestManifest } from '../../src/vault/sets/newest.ts';
-import { toUnseenInRds } from '../../src/vault/sets/outside.ts';
-import { hasAllSnapshots, readBackupServers } from '../../src/vault/sets/snapshot-scope.ts';
-import { findMissingRdsSnapshots } from '../../src/vault/sets/status.ts';
+} from '#core/snapshots/quota.ts';
+import { type RdsRef, SnapshotKind } from '#core/snapshots/snapshots.ts';
+import type { InputOf } from '#core/step.ts';
+import type { Finding } from '#core/verify/proof.ts';
+import { mapConcurrent } from '#io/async/map-concurrent.ts';
+import { memoizeFirstCall } from '#io/async/memoize.ts';
+import { hasAllCopies } from '#vault/copies/usable-copy.ts';
+import { listVaultSubfolderNames } from '#vault/logs/manifests.ts';
+import { findNewestManifest } from '#vault/sets/newest.ts';
+import { toUnseenInRds } from '#vault/sets/outside.ts';
+import { hasAllSnapshots, readBackupServers } from '#vault/sets/snapshot-scope.ts';
+import { findMissingRdsSnapshots } from '#vault/sets/status.ts';
 import type { watchdog } from './contract.ts';
 import { toMeasuredFinding } from './measurer.ts';
 import type { WatchdogPorts } from './ports.ts';

@@ -1,9 +1,9 @@
 import * as z from 'zod';
-import { PERIOD_UNITS } from '../../src/core/reports/period.ts';
-import { Report, ReportPolicy } from '../../src/core/reports/report.ts';
-import { defineStep, LOCKING_VAULT_ENV } from '../../src/core/step.ts';
-import { ServerSideEncryption } from '../../src/core/storage/server-side-encryption.ts';
-import { VaultUnavailable } from '../../src/core/vault.ts';
+import { PERIOD_UNITS } from '#core/reports/period.ts';
+import { Report, ReportPolicy } from '#core/reports/report.ts';
+import { defineStep, LOCKING_VAULT_ENV } from '#core/step.ts';
+import { ServerSideEncryption } from '#core/storage/server-side-encryption.ts';
+import { VaultUnavailable } from '#core/vault.ts';
 
 /** `second` is absent unless the second vault is deployed on AWS. */
 export const ReportSettings = z.strictObject({

@@ -1,10 +1,10 @@
-import { createLambdaSigner } from '../../src/aws/kms/kms-signer.ts';
-import { createS3Client } from '../../src/aws/s3/client.ts';
-import { createS3Vault } from '../../src/aws/s3/vault.ts';
-import { createRdsClient } from '../../src/aws/snapshots/client.ts';
-import { readSnapshotInventory } from '../../src/aws/snapshots/inventory.ts';
-import type { RdsRef } from '../../src/core/snapshots/snapshots.ts';
-import { getProtocol } from '../../src/protocols/step-protocols.ts';
+import { createLambdaSigner } from '#aws/kms/kms-signer.ts';
+import { createS3Client } from '#aws/s3/client.ts';
+import { createS3Vault } from '#aws/s3/vault.ts';
+import { createRdsClient } from '#aws/snapshots/client.ts';
+import { readSnapshotInventory } from '#aws/snapshots/inventory.ts';
+import type { RdsRef } from '#core/snapshots/snapshots.ts';
+import { getProtocol } from '#protocols/step-protocols.ts';
 import { serve } from '../serve.ts';
 import { createVersionedVaultPorts } from '../versioned-vault-ports.ts';
 import { writeReport } from './contract.ts';

@@ -1,12 +1,12 @@
-import type { Clock, Signer } from '../../src/core/ports.ts';
-import { getLastCompletePeriod } from '../../src/core/reports/period.ts';
-import type { ReportPolicy } from '../../src/core/reports/report.ts';
-import type { InputOf, OutputOf } from '../../src/core/step.ts';
-import type { Vault } from '../../src/core/vault.ts';
-import type { Protocol } from '../../src/protocols/protocol.ts';
-import { buildVaultReport } from '../../src/vault/reports/build.ts';
-import { createSnapshotLookup, type ListSnapshotIds } from '../../src/vault/sets/snapshot-scope.ts';
-import { sealReport, storeReport } from '../../src/vault/verify/report-files.ts';
+import type { Clock, Signer } from '#core/ports.ts';
+import { getLastCompletePeriod } from '#core/reports/period.ts';
+import type { ReportPolicy } from '#core/reports/report.ts';
+import type { InputOf, OutputOf } from '#core/step.ts';
+import type { Vault } from '#core/vault.ts';
+import type { Protocol } from '#protocols/protocol.ts';
+import { buildVaultReport } from '#vault/reports/build.ts';
+import { createSnapshotLookup, type ListSnapshotIds } from '#vault/sets/snapshot-scope.ts';
+import { sealReport, storeReport } from '#vault/verify/report-files.ts';
 import type { writeReport } from './contract.ts';
 
 export interface ReportPorts {

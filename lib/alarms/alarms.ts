@@ -21,11 +21,11 @@ import {
   getCloudWatchAlarmRule,
   getRunbookPath,
   RPO_FACTOR,
-} from '../../src/core/alarms/alarms.ts';
-import { getAlarmName } from '../../src/core/aws/deployed-names.ts';
-import type { WatchedNode } from '../../src/core/checks/watched-node.ts';
-import type { NetworkName, NodeName } from '../../src/core/names.ts';
-import { DAY_SECONDS } from '../../src/core/time/schedule.ts';
+} from '#core/alarms/alarms.ts';
+import { getAlarmName } from '#core/aws/deployed-names.ts';
+import type { WatchedNode } from '#core/checks/watched-node.ts';
+import type { NetworkName, NodeName } from '#core/names.ts';
+import { DAY_SECONDS } from '#core/time/schedule.ts';
 import { addWarmUp, createSchedulesLast } from '../steps/first-deployment.ts';
 import type { AlarmTopics } from './topics.ts';
 

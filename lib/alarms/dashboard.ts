@@ -15,13 +15,13 @@ import {
 } from 'aws-cdk-lib/aws-cloudwatch';
 import type { ILogGroup } from 'aws-cdk-lib/aws-logs';
 import { Construct } from 'constructs';
-import { ALARMS, awsAlarms, getCloudWatchAlarmRule, getRunbookPath, RPO_FACTOR } from '../../src/core/alarms/alarms.ts';
-import { GAUGES, type GaugeName, NAMESPACE } from '../../src/core/alarms/gauges.ts';
-import { getDashboardName, getRecoveryMachineName } from '../../src/core/aws/deployed-names.ts';
-import { buildStateMachineUrl } from '../../src/core/aws/executions.ts';
-import type { WatchedNode } from '../../src/core/checks/watched-node.ts';
-import { LAG_SECONDS } from '../../src/core/members/alarms.ts';
-import type { NetworkName } from '../../src/core/names.ts';
+import { ALARMS, awsAlarms, getCloudWatchAlarmRule, getRunbookPath, RPO_FACTOR } from '#core/alarms/alarms.ts';
+import { GAUGES, type GaugeName, NAMESPACE } from '#core/alarms/gauges.ts';
+import { getDashboardName, getRecoveryMachineName } from '#core/aws/deployed-names.ts';
+import { buildStateMachineUrl } from '#core/aws/executions.ts';
+import type { WatchedNode } from '#core/checks/watched-node.ts';
+import { LAG_SECONDS } from '#core/members/alarms.ts';
+import type { NetworkName } from '#core/names.ts';
 import { isInCrowdedStack } from '../app/crowded.ts';
 import { findShownParts, type ShownParts } from './shown-parts.ts';
 

@@ -5,9 +5,9 @@ import type { Function as LambdaFunction } from 'aws-cdk-lib/aws-lambda';
 import type { ILogGroup } from 'aws-cdk-lib/aws-logs';
 import type { StateMachine } from 'aws-cdk-lib/aws-stepfunctions';
 import type { Construct } from 'constructs';
-import { type AlarmLogs, type AlarmSite, explainAlarm } from '../../lambdas/explain-alarm/contract.ts';
-import type { AlarmName } from '../../src/core/alarms/alarms.ts';
-import { getAlarmName, getNamePrefix } from '../../src/core/aws/deployed-names.ts';
+import type { AlarmName } from '#core/alarms/alarms.ts';
+import { getAlarmName, getNamePrefix } from '#core/aws/deployed-names.ts';
+import { type AlarmLogs, type AlarmSite, explainAlarm } from '#lambdas/explain-alarm/contract.ts';
 import { addRolePermission, formatArn } from '../permissions/grants.ts';
 import { StepLambda } from '../steps/step-lambda.ts';
 

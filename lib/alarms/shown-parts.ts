@@ -2,8 +2,8 @@ import { ArnFormat, type CfnResource, Stack, Stage, Token } from 'aws-cdk-lib';
 import { CfnAlarm } from 'aws-cdk-lib/aws-cloudwatch';
 import { CfnStateMachine } from 'aws-cdk-lib/aws-stepfunctions';
 import type { Construct } from 'constructs';
-import { getNamePrefix } from '../../src/core/aws/deployed-names.ts';
-import { getRegionPartition } from '../../src/core/aws/partitions.ts';
+import { getNamePrefix } from '#core/aws/deployed-names.ts';
+import { getRegionPartition } from '#core/aws/partitions.ts';
 import { StepLambda } from '../steps/step-lambda.ts';
 
 /** What a network's dashboard shows of the app. */

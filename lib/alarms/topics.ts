@@ -5,7 +5,7 @@ import type { Key } from 'aws-cdk-lib/aws-kms';
 import { SubscriptionProtocol, Topic } from 'aws-cdk-lib/aws-sns';
 import { EmailSubscription, UrlSubscription } from 'aws-cdk-lib/aws-sns-subscriptions';
 import { Construct } from 'constructs';
-import type { Config } from '../../src/config/schema.ts';
+import type { Config } from '#config/schema.ts';
 import { addRolePermission, buildViaServiceCondition } from '../permissions/grants.ts';
 import { addToPolicyOrWarn } from '../permissions/resource-policy.ts';
 import type { ResourceProps } from '../props.ts';

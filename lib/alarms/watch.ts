@@ -1,7 +1,7 @@
 import type { Topic } from 'aws-cdk-lib/aws-sns';
 import { Construct } from 'constructs';
-import { getDashboardName } from '../../src/core/aws/deployed-names.ts';
-import { WATCHDOG_OUTPUT } from '../../src/core/checks/messages.ts';
+import { getDashboardName } from '#core/aws/deployed-names.ts';
+import { WATCHDOG_OUTPUT } from '#core/checks/messages.ts';
 import { addStackOutput } from '../app/aws-target.ts';
 import { addRolePermission } from '../permissions/grants.ts';
 import type { ResourceProps } from '../props.ts';

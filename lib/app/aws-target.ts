@@ -1,6 +1,6 @@
 import { Annotations, CfnOutput, Stack, Tags, Token } from 'aws-cdk-lib';
 import type { Construct } from 'constructs';
-import type { Config } from '../../src/config/schema.ts';
+import type { Config } from '#config/schema.ts';
 import { setFunctionVpc } from '../network/function-vpc.ts';
 import { applyRolePath } from '../permissions/roles.ts';
 

@@ -1,9 +1,9 @@
 import { createPublicKey } from 'node:crypto';
 import { readFileSync } from 'node:fs';
-import type { Config } from '../../src/config/schema.ts';
-import { getErrorMessage } from '../../src/core/errors.ts';
-import { Sha256 } from '../../src/core/names.ts';
-import { sha256 } from '../../src/io/crypto/digest.ts';
+import type { Config } from '#config/schema.ts';
+import { getErrorMessage } from '#core/errors.ts';
+import { Sha256 } from '#core/names.ts';
+import { sha256 } from '#io/crypto/digest.ts';
 import type { Remark } from './remarks.ts';
 
 /** Reduces the keys in `signing.earlier` to fingerprints, which are small enough for a Lambda's environment. */

@@ -1,10 +1,10 @@
 import { Annotations, Aspects } from 'aws-cdk-lib';
 import type { Construct } from 'constructs';
-import { planDrillTasks } from '../../src/config/aws/drill-tasks.ts';
-import { getDrilledNodes } from '../../src/config/aws/drilled-nodes.ts';
-import { groupNodesIntoStacks } from '../../src/config/aws/node-groups.ts';
-import { isChainNode } from '../../src/config/order.ts';
-import type { Config } from '../../src/config/schema.ts';
+import { planDrillTasks } from '#config/aws/drill-tasks.ts';
+import { getDrilledNodes } from '#config/aws/drilled-nodes.ts';
+import { groupNodesIntoStacks } from '#config/aws/node-groups.ts';
+import { isChainNode } from '#config/order.ts';
+import type { Config } from '#config/schema.ts';
 import { addRefusal } from '../refusals.ts';
 import type { Storage } from '../storage/storage.ts';
 

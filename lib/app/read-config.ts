@@ -1,13 +1,13 @@
 import { readFileSync, statSync } from 'node:fs';
 import { resolve } from 'node:path';
-import { parseConfigForCdkDeploy } from '../../src/config/for-deployment.ts';
-import { ConfigMissing } from '../../src/config/missing.ts';
-import { assertNoPlaceholders } from '../../src/config/placeholders.ts';
-import type { Config } from '../../src/config/schema.ts';
-import { parseWithSourceMap } from '../../src/config/yaml/source-map.ts';
-import { LedgerholdError } from '../../src/core/errors.ts';
-import { MAX_CONFIG_BYTES } from '../../src/core/parsing/input-limits.ts';
-import { decodeText } from '../../src/core/text/decode-text.ts';
+import { parseConfigForCdkDeploy } from '#config/for-deployment.ts';
+import { ConfigMissing } from '#config/missing.ts';
+import { assertNoPlaceholders } from '#config/placeholders.ts';
+import type { Config } from '#config/schema.ts';
+import { parseWithSourceMap } from '#config/yaml/source-map.ts';
+import { LedgerholdError } from '#core/errors.ts';
+import { MAX_CONFIG_BYTES } from '#core/parsing/input-limits.ts';
+import { decodeText } from '#core/text/decode-text.ts';
 
 /** Reads a config file, and passes it to `make`, parsed and as it was written. Throws like `withConciseErrors`. */
 export const withConfigFile = <T>(

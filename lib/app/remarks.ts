@@ -1,10 +1,10 @@
 import { Annotations } from 'aws-cdk-lib';
 import type { Construct } from 'constructs';
-import { describeMissingProbe, lacksProbe } from '../../src/config/aws/probes.ts';
-import type { AwsProblem } from '../../src/config/aws/problems.ts';
-import { toSnapshotLimits } from '../../src/config/aws/snapshots.ts';
-import { isSetNode } from '../../src/config/order.ts';
-import type { Config } from '../../src/config/schema.ts';
+import { describeMissingProbe, lacksProbe } from '#config/aws/probes.ts';
+import type { AwsProblem } from '#config/aws/problems.ts';
+import { toSnapshotLimits } from '#config/aws/snapshots.ts';
+import { isSetNode } from '#config/order.ts';
+import type { Config } from '#config/schema.ts';
 import {
   computeSnapshotBudgets,
   describeBudgetOverrun,
@@ -12,8 +12,8 @@ import {
   describeSnapshotBudget,
   findQuotaRequest,
   type SnapshotNode,
-} from '../../src/core/retention/snapshot-budget.ts';
-import { formatRetention, type RetentionPolicy } from '../../src/core/sets/retention-policy.ts';
+} from '#core/retention/snapshot-budget.ts';
+import { formatRetention, type RetentionPolicy } from '#core/sets/retention-policy.ts';
 import { refuseAtSynthesis } from '../refusals.ts';
 
 /** A note, warning or refusal that `cdk` prints. With `--strict`, a warning fails the synthesis. */

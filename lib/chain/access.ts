@@ -1,7 +1,7 @@
 import type { Role } from 'aws-cdk-lib/aws-iam';
-import type { ChainEnvironment, DeployedChain } from '../../lambdas/shared/deployed-chain.ts';
-import type { VpcPlacement } from '../../src/config/nodes.ts';
-import { defineError } from '../../src/core/errors.ts';
+import type { VpcPlacement } from '#config/nodes.ts';
+import { defineError } from '#core/errors.ts';
+import type { ChainEnvironment, DeployedChain } from '#lambdas/shared/deployed-chain.ts';
 import { allowReadingSecrets } from '../permissions/grants.ts';
 
 /** What a chain's steps need to call its RPC nodes: environment, VPC and permissions. */

@@ -1,11 +1,11 @@
 import { Annotations, CfnOutput } from 'aws-cdk-lib';
 import type { StateMachine } from 'aws-cdk-lib/aws-stepfunctions';
 import { Construct } from 'constructs';
-import { getChainMachineName, getDeliveryDispatchMachineName } from '../../src/core/aws/deployed-names.ts';
-import { ChainSettings, TICK_SECONDS } from '../../src/core/chain/settings.ts';
-import type { WatchedNode } from '../../src/core/checks/watched-node.ts';
-import { ComponentName, type NetworkName } from '../../src/core/names.ts';
-import { DAY_SECONDS } from '../../src/core/time/schedule.ts';
+import { getChainMachineName, getDeliveryDispatchMachineName } from '#core/aws/deployed-names.ts';
+import { ChainSettings, TICK_SECONDS } from '#core/chain/settings.ts';
+import type { WatchedNode } from '#core/checks/watched-node.ts';
+import { ComponentName, type NetworkName } from '#core/names.ts';
+import { DAY_SECONDS } from '#core/time/schedule.ts';
 import { Alarms } from '../alarms/alarms.ts';
 import type { Watch } from '../alarms/watch.ts';
 import { type AwsTarget, addStackOutput, applyAwsTarget } from '../app/aws-target.ts';

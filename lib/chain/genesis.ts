@@ -1,10 +1,10 @@
 import { readFileSync } from 'node:fs';
 import { Annotations } from 'aws-cdk-lib';
 import type { Construct } from 'constructs';
-import { toPublicGenesis } from '../../src/core/chain/public-genesis.ts';
-import { getErrorMessage } from '../../src/core/errors.ts';
-import { describeJsonError, isObject, tryParseJson } from '../../src/core/parsing/json.ts';
-import { decodeText } from '../../src/core/text/decode-text.ts';
+import { toPublicGenesis } from '#core/chain/public-genesis.ts';
+import { getErrorMessage } from '#core/errors.ts';
+import { describeJsonError, isObject, tryParseJson } from '#core/parsing/json.ts';
+import { decodeText } from '#core/text/decode-text.ts';
 
 /** Reads a genesis file without its private keys, which must not get into a Lambda's code. */
 export function readGenesisFile(file: string): { readonly genesis: string } | { readonly problem: string } {

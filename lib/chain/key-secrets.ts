@@ -1,8 +1,8 @@
 import { Token } from 'aws-cdk-lib';
 import type { Role } from 'aws-cdk-lib/aws-iam';
-import type { SealSettings } from '../../lambdas/seal-chain/contract.ts';
-import { KEY_SECRETS } from '../../src/core/chain/key-secrets.ts';
-import { createAgeEncryption } from '../../src/io/crypto/age.ts';
+import { KEY_SECRETS } from '#core/chain/key-secrets.ts';
+import { createAgeEncryption } from '#io/crypto/age.ts';
+import type { SealSettings } from '#lambdas/seal-chain/contract.ts';
 import { allowReadingSecrets } from '../permissions/grants.ts';
 import type { Storage } from '../storage/storage.ts';
 import { type ChainAccess, ChainTooWide, MAX_CHAINS_BYTES } from './access.ts';

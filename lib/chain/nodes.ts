@@ -1,11 +1,11 @@
-import { type SealSettings, selectSealSettings } from '../../lambdas/seal-chain/contract.ts';
-import type { DeployedChain, DeployedValue } from '../../lambdas/shared/deployed-chain.ts';
-import type { EthereumNode, RpcNode, Secret, VpcPlacement } from '../../src/config/nodes.ts';
-import { isChainNode } from '../../src/config/order.ts';
-import type { Config } from '../../src/config/schema.ts';
-import { getIntervalSeconds } from '../../src/config/sets/every.ts';
-import { defineError } from '../../src/core/errors.ts';
-import type { NodeName } from '../../src/core/names.ts';
+import type { EthereumNode, RpcNode, Secret, VpcPlacement } from '#config/nodes.ts';
+import { isChainNode } from '#config/order.ts';
+import type { Config } from '#config/schema.ts';
+import { getIntervalSeconds } from '#config/sets/every.ts';
+import { defineError } from '#core/errors.ts';
+import type { NodeName } from '#core/names.ts';
+import { type SealSettings, selectSealSettings } from '#lambdas/seal-chain/contract.ts';
+import type { DeployedChain, DeployedValue } from '#lambdas/shared/deployed-chain.ts';
 
 /** A chain whose runs are scheduled on AWS. */
 export interface ChainNodeProps {

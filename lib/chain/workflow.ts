@@ -1,9 +1,9 @@
 import { Duration } from 'aws-cdk-lib';
 import type { IChainable } from 'aws-cdk-lib/aws-stepfunctions';
 import type { Construct } from 'constructs';
-import { type BlockRange, type ChainRun, type ChainRunRequest, NodeUnavailable } from '../../src/core/chain/chain.ts';
-import type { Fence } from '../../src/core/names.ts';
-import type { OutputsOf } from '../../src/core/step.ts';
+import { type BlockRange, type ChainRun, type ChainRunRequest, NodeUnavailable } from '#core/chain/chain.ts';
+import type { Fence } from '#core/names.ts';
+import type { OutputsOf } from '#core/step.ts';
 import { buildEqualsCondition, createStateRefs, executionId } from '../steps/state-ref.ts';
 import {
   buildRunFlow,

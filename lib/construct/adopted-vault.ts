@@ -1,10 +1,10 @@
 import { Annotations, RemovalPolicy, Resource, Stack, Token } from 'aws-cdk-lib';
 import { CfnAlias, type IKey } from 'aws-cdk-lib/aws-kms';
 import type { Construct } from 'constructs';
-import type { Config } from '../../src/config/schema.ts';
-import { getBesideSecondVaultAlias, getNewVaultAlias } from '../../src/core/aws/deployed-names.ts';
-import { KEY_ARN } from '../../src/core/aws/partitions.ts';
-import { isInAccountAndRegion } from '../../src/core/restore/other-region.ts';
+import type { Config } from '#config/schema.ts';
+import { getBesideSecondVaultAlias, getNewVaultAlias } from '#core/aws/deployed-names.ts';
+import { KEY_ARN } from '#core/aws/partitions.ts';
+import { isInAccountAndRegion } from '#core/restore/other-region.ts';
 import type { ArchiveProps, LedgerholdProps } from '../props.ts';
 import { PropsInvalid } from '../props-invalid.ts';
 import { getSecondVaultLocation } from '../storage/second-vault-location.ts';

@@ -1,7 +1,7 @@
 import { Duration, Token } from 'aws-cdk-lib';
 import type { ISecret } from 'aws-cdk-lib/aws-secretsmanager';
 import type { Construct } from 'constructs';
-import type { SetNode } from '../../src/config/nodes.ts';
+import type { SetNode } from '#config/nodes.ts';
 import type { Database, LedgerholdProps, Settings } from '../props.ts';
 import { PropsInvalid } from '../props-invalid.ts';
 import { Components, hasDumps } from './components.ts';

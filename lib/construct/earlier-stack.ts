@@ -1,6 +1,6 @@
 import { Key } from 'aws-cdk-lib/aws-kms';
 import type { Construct } from 'constructs';
-import { KEY_ARN } from '../../src/core/aws/partitions.ts';
+import { KEY_ARN } from '#core/aws/partitions.ts';
 import { loadEarlierKeyFingerprints } from '../app/earlier-keys.ts';
 import type { LedgerholdProps } from '../props.ts';
 import { PropsInvalid } from '../props-invalid.ts';

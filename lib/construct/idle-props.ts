@@ -1,6 +1,6 @@
-import { getCaptureSources } from '../../src/config/aws/capture-sources.ts';
-import { isChainNode } from '../../src/config/order.ts';
-import type { Config } from '../../src/config/schema.ts';
+import { getCaptureSources } from '#config/aws/capture-sources.ts';
+import { isChainNode } from '#config/order.ts';
+import type { Config } from '#config/schema.ts';
 import type { Remark } from '../app/remarks.ts';
 import type { LedgerholdProps } from '../props.ts';
 

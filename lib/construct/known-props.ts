@@ -1,4 +1,4 @@
-import { formatSuggestion } from '../../src/core/text/nearest.ts';
+import { formatSuggestion } from '#core/text/nearest.ts';
 import type { LedgerholdProps } from '../props.ts';
 import { PropsInvalid } from '../props-invalid.ts';
 import { type AnyPropTable, CHAIN_PROPS, NETWORK_PROPS, NODE_PROPS } from './prop-table.ts';

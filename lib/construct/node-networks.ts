@@ -15,13 +15,13 @@ import {
   type SubnetSelection,
 } from 'aws-cdk-lib/aws-ec2';
 import { Construct } from 'constructs';
-import { isDrilledInFargate } from '../../src/config/aws/drill-tasks.ts';
-import type { AnyNode, SetNode, VpcPlacement } from '../../src/config/nodes.ts';
-import { isChainNode } from '../../src/config/order.ts';
-import type { Config } from '../../src/config/schema.ts';
-import { findSecretReferences } from '../../src/config/secrets.ts';
-import { toArchiveName } from '../../src/config/sets/archives.ts';
-import { getErrorMessage } from '../../src/core/errors.ts';
+import { isDrilledInFargate } from '#config/aws/drill-tasks.ts';
+import type { AnyNode, SetNode, VpcPlacement } from '#config/nodes.ts';
+import { isChainNode } from '#config/order.ts';
+import type { Config } from '#config/schema.ts';
+import { findSecretReferences } from '#config/secrets.ts';
+import { toArchiveName } from '#config/sets/archives.ts';
+import { getErrorMessage } from '#core/errors.ts';
 import { hasMembersWithAwsAccount } from '../members/list.ts';
 import { listMissingEndpoints } from '../network/api-routes.ts';
 import { listCaptureVpcEndpoints, listChainVpcEndpoints } from '../network/private-network.ts';

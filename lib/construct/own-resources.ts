@@ -4,9 +4,9 @@ import { CfnDBCluster, CfnDBInstance, DatabaseInstanceReadReplica } from 'aws-cd
 import { CfnBucket, type IBucket } from 'aws-cdk-lib/aws-s3';
 import type { ISecret } from 'aws-cdk-lib/aws-secretsmanager';
 import type { Construct } from 'constructs';
-import { DEFAULT_KEY_REMEDY, UNENCRYPTED_REMEDY } from '../../src/core/copies/database-keys.ts';
-import { explainHarmfulRules } from '../../src/core/storage/lifecycle-rules.ts';
-import { formatShortList } from '../../src/core/text/format-list.ts';
+import { DEFAULT_KEY_REMEDY, UNENCRYPTED_REMEDY } from '#core/copies/database-keys.ts';
+import { explainHarmfulRules } from '#core/storage/lifecycle-rules.ts';
+import { formatShortList } from '#core/text/format-list.ts';
 import { admitSnapshotCopyRole } from '../copies/snapshot-keeper.ts';
 import { readProperties, warnAtSynthesis } from '../permissions/roles.ts';
 import { allowDecryptingSecrets } from '../permissions/secret-keys.ts';

@@ -1,10 +1,10 @@
 import { CfnResource, Stack } from 'aws-cdk-lib';
 import { type IVpc, SecurityGroup, SubnetType } from 'aws-cdk-lib/aws-ec2';
 import type { Construct } from 'constructs';
-import { planDrillTasks } from '../../src/config/aws/drill-tasks.ts';
-import { getFunctionNeeds, listTestTaskServices } from '../../src/config/aws/vpc-needs.ts';
-import type { TestVpc, VpcPlacement } from '../../src/config/nodes.ts';
-import type { Config } from '../../src/config/schema.ts';
+import { planDrillTasks } from '#config/aws/drill-tasks.ts';
+import { getFunctionNeeds, listTestTaskServices } from '#config/aws/vpc-needs.ts';
+import type { TestVpc, VpcPlacement } from '#config/nodes.ts';
+import type { Config } from '#config/schema.ts';
 import { requireRoutes } from '../network/api-routes.ts';
 import { readProperties, warnAtSynthesis } from '../permissions/roles.ts';
 import type { LedgerholdProps } from '../props.ts';

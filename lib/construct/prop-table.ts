@@ -1,7 +1,7 @@
 /** What becomes of each prop of the construct. The compiler asks for a row for every prop of these interfaces. */
 
 import type { ISecret } from 'aws-cdk-lib/aws-secretsmanager';
-import { parseEncryption } from '../../src/core/storage/server-side-encryption.ts';
+import { parseEncryption } from '#core/storage/server-side-encryption.ts';
 import { toDeploymentConfig } from '../operator/ecs-deployment.ts';
 import type {
   ArchiveProps,

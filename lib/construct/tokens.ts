@@ -1,8 +1,8 @@
 import { CfnDynamicReference, Stack, Token, Tokenization } from 'aws-cdk-lib';
 import type { Construct } from 'constructs';
-import { parseConfigForCdkDeploy } from '../../src/config/for-deployment.ts';
-import { ConfigInvalid } from '../../src/config/parse.ts';
-import type { Config } from '../../src/config/schema.ts';
+import { parseConfigForCdkDeploy } from '#config/for-deployment.ts';
+import { ConfigInvalid } from '#config/parse.ts';
+import type { Config } from '#config/schema.ts';
 import type { Settings } from '../props.ts';
 import { PropsInvalid } from '../props-invalid.ts';
 import { toPropPath } from './prop-paths.ts';

@@ -1,10 +1,10 @@
 import { Duration } from 'aws-cdk-lib';
 import { type LifecycleRule, StorageClass } from 'aws-cdk-lib/aws-s3';
-import { findTransition } from '../../src/config/aws/cold-storage.ts';
-import { isChainNode } from '../../src/config/order.ts';
-import type { Config } from '../../src/config/schema.ts';
-import { MAX_VAULT_DOCUMENT_BYTES } from '../../src/core/parsing/input-limits.ts';
-import { TRANSITION_RULE_PREFIX } from '../../src/core/storage/storage-classes.ts';
+import { findTransition } from '#config/aws/cold-storage.ts';
+import { isChainNode } from '#config/order.ts';
+import type { Config } from '#config/schema.ts';
+import { MAX_VAULT_DOCUMENT_BYTES } from '#core/parsing/input-limits.ts';
+import { TRANSITION_RULE_PREFIX } from '#core/storage/storage-classes.ts';
 
 /** The rules of `secondVault.coldStorage`. A rule's prefix takes no wildcard, so each node has its own. */
 export function listTransitionRules(config: Config, vaultPrefix: string): LifecycleRule[] {

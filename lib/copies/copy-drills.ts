@@ -2,12 +2,12 @@ import { Duration, Stack } from 'aws-cdk-lib';
 import { ComparisonOperator, MathExpression, TreatMissingData } from 'aws-cdk-lib/aws-cloudwatch';
 import type { Role } from 'aws-cdk-lib/aws-iam';
 import { Construct } from 'constructs';
-import type { DrillTaskPlan, TaskNode } from '../../src/config/aws/drill-tasks.ts';
-import { ALARMS, getRunbookPath } from '../../src/core/alarms/alarms.ts';
-import { buildSnapshotCopyId, getAlarmName } from '../../src/core/aws/deployed-names.ts';
-import { COPY_DRILLS_PREFIX } from '../../src/core/drills/copies.ts';
-import { NetworkName } from '../../src/core/names.ts';
-import type { RdsLocation } from '../../src/core/restore/other-region.ts';
+import type { DrillTaskPlan, TaskNode } from '#config/aws/drill-tasks.ts';
+import { ALARMS, getRunbookPath } from '#core/alarms/alarms.ts';
+import { buildSnapshotCopyId, getAlarmName } from '#core/aws/deployed-names.ts';
+import { COPY_DRILLS_PREFIX } from '#core/drills/copies.ts';
+import { NetworkName } from '#core/names.ts';
+import type { RdsLocation } from '#core/restore/other-region.ts';
 import { TaskNetwork } from '../drills/isolated-network.ts';
 import {
   allowDeletingCopies,

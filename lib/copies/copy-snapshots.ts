@@ -1,15 +1,15 @@
 import { Duration, Stack } from 'aws-cdk-lib';
 import type { Role } from 'aws-cdk-lib/aws-iam';
 import type { Construct } from 'constructs';
-import { copySnapshots } from '../../lambdas/copy-snapshots/contract.ts';
 import {
   getSecondAccountCopyRoleName,
   getSecondVaultKeyAlias,
   getSnapshotPrefix,
   getSnapshotSharingRoleName,
-} from '../../src/core/aws/deployed-names.ts';
-import type { SnapshotNeeds } from '../../src/core/snapshots/quota.ts';
-import { TAG } from '../../src/core/snapshots/snapshots.ts';
+} from '#core/aws/deployed-names.ts';
+import type { SnapshotNeeds } from '#core/snapshots/quota.ts';
+import { TAG } from '#core/snapshots/snapshots.ts';
+import { copySnapshots } from '#lambdas/copy-snapshots/contract.ts';
 import { addRolePermission, formatArn } from '../permissions/grants.ts';
 import { RDS_KINDS } from '../permissions/rds-permissions.ts';
 import { formatRoleArn } from '../permissions/roles.ts';

@@ -1,9 +1,9 @@
 import { Duration, Stack } from 'aws-cdk-lib';
 import type { Role } from 'aws-cdk-lib/aws-iam';
 import type { Construct } from 'constructs';
-import { copyVault } from '../../lambdas/copy-vault/contract.ts';
-import { getSecondVaultRoleName } from '../../src/core/aws/deployed-names.ts';
-import { buildViaServicePattern } from '../../src/core/aws/partitions.ts';
+import { getSecondVaultRoleName } from '#core/aws/deployed-names.ts';
+import { buildViaServicePattern } from '#core/aws/partitions.ts';
+import { copyVault } from '#lambdas/copy-vault/contract.ts';
 import { getSecondEncryptionEnvironment } from '../permissions/bucket-encryption.ts';
 import { addRolePermission, type Grant } from '../permissions/grants.ts';
 import { StepLambda } from '../steps/step-lambda.ts';

@@ -1,8 +1,8 @@
 import type { Role } from 'aws-cdk-lib/aws-iam';
 import type { Key } from 'aws-cdk-lib/aws-kms';
 import type { Construct } from 'constructs';
-import { getIntermediateCopyPrefix, getSnapshotPrefix } from '../../src/core/aws/deployed-names.ts';
-import { TAG } from '../../src/core/snapshots/snapshots.ts';
+import { getIntermediateCopyPrefix, getSnapshotPrefix } from '#core/aws/deployed-names.ts';
+import { TAG } from '#core/snapshots/snapshots.ts';
 import { addRolePermission, buildViaServiceCondition, formatArn, listRdsArns } from '../permissions/grants.ts';
 import { allowDeletingSnapshots, allowListingSnapshots } from '../permissions/rds-permissions.ts';
 import { createOrImportRetainedKey } from '../storage/retained-key.ts';

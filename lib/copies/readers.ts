@@ -1,5 +1,5 @@
 import { AccountPrincipal, PolicyStatement, type Role } from 'aws-cdk-lib/aws-iam';
-import { getReadBackRoleName, getReportRoleName } from '../../src/core/aws/deployed-names.ts';
+import { getReadBackRoleName, getReportRoleName } from '#core/aws/deployed-names.ts';
 import { formatRoleArn } from '../permissions/roles.ts';
 import type { OwnVault } from '../storage/own-vault.ts';
 import type { SecondPlace } from '../storage/second-vault-location.ts';

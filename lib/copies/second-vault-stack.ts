@@ -2,26 +2,26 @@ import { type App, CfnOutput, Token } from 'aws-cdk-lib';
 import { AnyPrincipal, Effect, PolicyStatement, type Role } from 'aws-cdk-lib/aws-iam';
 import type { Key } from 'aws-cdk-lib/aws-kms';
 import type { Bucket } from 'aws-cdk-lib/aws-s3';
-import { selectCopyRetention } from '../../lambdas/prune-copies/contract.ts';
-import { planCopyDrillTasks } from '../../src/config/aws/drill-tasks.ts';
-import { getRegionIfUsedInNames } from '../../src/config/aws/named-region.ts';
-import { findCopyQuotaOverruns } from '../../src/config/aws/problems.ts';
-import { hasAdoptedVault } from '../../src/config/aws/second-account.ts';
-import { getSecondFunctionNeeds } from '../../src/config/aws/vpc-needs.ts';
-import { isChainNode } from '../../src/config/order.ts';
-import type { Config } from '../../src/config/schema.ts';
-import { getInitialChainSettings, getIntervalSeconds } from '../../src/config/sets/every.ts';
-import { AUDITS_PREFIX } from '../../src/core/audit/audit.ts';
+import { planCopyDrillTasks } from '#config/aws/drill-tasks.ts';
+import { getRegionIfUsedInNames } from '#config/aws/named-region.ts';
+import { findCopyQuotaOverruns } from '#config/aws/problems.ts';
+import { hasAdoptedVault } from '#config/aws/second-account.ts';
+import { getSecondFunctionNeeds } from '#config/aws/vpc-needs.ts';
+import { isChainNode } from '#config/order.ts';
+import type { Config } from '#config/schema.ts';
+import { getInitialChainSettings, getIntervalSeconds } from '#config/sets/every.ts';
+import { AUDITS_PREFIX } from '#core/audit/audit.ts';
 import {
   getSecondVaultKeyAlias,
   getSecondVaultRoleName,
   getSecondVaultStackName,
   getSnapshotSharingRoleName,
-} from '../../src/core/aws/deployed-names.ts';
-import { MESSAGE_SERVICES } from '../../src/core/aws/vpc-routes.ts';
-import { COPY_DRILLS_PREFIX } from '../../src/core/drills/copies.ts';
-import type { RdsLocation } from '../../src/core/restore/other-region.ts';
-import { toLockPolicy } from '../../src/core/storage/object-lock.ts';
+} from '#core/aws/deployed-names.ts';
+import { MESSAGE_SERVICES } from '#core/aws/vpc-routes.ts';
+import { COPY_DRILLS_PREFIX } from '#core/drills/copies.ts';
+import type { RdsLocation } from '#core/restore/other-region.ts';
+import { toLockPolicy } from '#core/storage/object-lock.ts';
+import { selectCopyRetention } from '#lambdas/prune-copies/contract.ts';
 import { Alarms } from '../alarms/alarms.ts';
 import { AlarmTopics } from '../alarms/topics.ts';
 import { addRemarks, toRemark } from '../app/remarks.ts';

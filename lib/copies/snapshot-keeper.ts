@@ -7,9 +7,9 @@ import {
   getSnapshotCopyPattern,
   getSnapshotPrefix,
   getSnapshotSharingRoleName,
-} from '../../src/core/aws/deployed-names.ts';
-import { buildViaServicePattern } from '../../src/core/aws/partitions.ts';
-import { TAG } from '../../src/core/snapshots/snapshots.ts';
+} from '#core/aws/deployed-names.ts';
+import { buildViaServicePattern } from '#core/aws/partitions.ts';
+import { TAG } from '#core/snapshots/snapshots.ts';
 import { addRolePermission, listRdsArns } from '../permissions/grants.ts';
 import { formatRoleArn, refuseChangedArn } from '../permissions/roles.ts';
 

@@ -1,12 +1,12 @@
 import { Duration } from 'aws-cdk-lib';
 import { ComparisonOperator, TreatMissingData } from 'aws-cdk-lib/aws-cloudwatch';
 import type { Construct } from 'constructs';
-import { SEEN_COPIES, watchCopies } from '../../lambdas/watch-copies/contract.ts';
-import { getRunbookPath } from '../../src/core/alarms/alarms.ts';
-import { AUDITS_PREFIX } from '../../src/core/audit/audit.ts';
-import { getAlarmName } from '../../src/core/aws/deployed-names.ts';
-import { COPY_DRILLS_PREFIX } from '../../src/core/drills/copies.ts';
-import type { InputOf } from '../../src/core/step.ts';
+import { getRunbookPath } from '#core/alarms/alarms.ts';
+import { AUDITS_PREFIX } from '#core/audit/audit.ts';
+import { getAlarmName } from '#core/aws/deployed-names.ts';
+import { COPY_DRILLS_PREFIX } from '#core/drills/copies.ts';
+import type { InputOf } from '#core/step.ts';
+import { SEEN_COPIES, watchCopies } from '#lambdas/watch-copies/contract.ts';
 import type { AlarmTopics } from '../alarms/topics.ts';
 import { addRolePermission } from '../permissions/grants.ts';
 import { addWarmUp, createSchedulesLast } from '../steps/first-deployment.ts';

@@ -13,9 +13,9 @@ import {
 } from 'aws-cdk-lib/aws-ec2';
 import { CfnDBSubnetGroup } from 'aws-cdk-lib/aws-rds';
 import { Construct } from 'constructs';
-import type { TestVpc, VpcPlacement } from '../../src/config/nodes.ts';
-import { DRILL_PORT, type DrillNetwork } from '../../src/core/drills/copies.ts';
-import { sha256 } from '../../src/io/crypto/digest.ts';
+import type { TestVpc, VpcPlacement } from '#config/nodes.ts';
+import { DRILL_PORT, type DrillNetwork } from '#core/drills/copies.ts';
+import { sha256 } from '#io/crypto/digest.ts';
 import { acknowledge } from '../permissions/acknowledge.ts';
 
 /** This range cannot conflict with another network, because the VPC is connected to none. */

@@ -1,6 +1,6 @@
 import type { Role } from 'aws-cdk-lib/aws-iam';
-import { getSnapshotPrefix } from '../../src/core/aws/deployed-names.ts';
-import { DRILL_PREFIX, DRILL_TAG, type DrillNetwork } from '../../src/core/drills/copies.ts';
+import { getSnapshotPrefix } from '#core/aws/deployed-names.ts';
+import { DRILL_PREFIX, DRILL_TAG, type DrillNetwork } from '#core/drills/copies.ts';
 import {
   addRolePermission,
   buildViaServiceCondition,

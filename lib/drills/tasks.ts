@@ -1,11 +1,11 @@
 import { Stack } from 'aws-cdk-lib';
 import type { Role } from 'aws-cdk-lib/aws-iam';
 import { Construct } from 'constructs';
-import { type DrillTaskPlan, planDrillTasks, type TaskNode } from '../../src/config/aws/drill-tasks.ts';
-import { listOldestTested } from '../../src/config/aws/drilled-nodes.ts';
-import type { Config } from '../../src/config/schema.ts';
-import { getDrillTaskMachineName } from '../../src/core/aws/deployed-names.ts';
-import { OLDER_TESTS_PREFIX } from '../../src/core/sets/drill.ts';
+import { type DrillTaskPlan, planDrillTasks, type TaskNode } from '#config/aws/drill-tasks.ts';
+import { listOldestTested } from '#config/aws/drilled-nodes.ts';
+import type { Config } from '#config/schema.ts';
+import { getDrillTaskMachineName } from '#core/aws/deployed-names.ts';
+import { OLDER_TESTS_PREFIX } from '#core/sets/drill.ts';
 import { Alarms } from '../alarms/alarms.ts';
 import { applyAwsTarget, getAwsTarget } from '../app/aws-target.ts';
 import { loadEarlierKeyFingerprints } from '../app/earlier-keys.ts';

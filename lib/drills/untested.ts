@@ -1,9 +1,9 @@
-import { getCaptureSources } from '../../src/config/aws/capture-sources.ts';
-import { MAX_TASK_NODES, planCopyDrillTasks, planDrillTasks } from '../../src/config/aws/drill-tasks.ts';
-import { getDrilledNodes } from '../../src/config/aws/drilled-nodes.ts';
-import { isSecondVaultCopiedOnAws } from '../../src/config/from-aws.ts';
-import { isChainNode } from '../../src/config/order.ts';
-import type { Config } from '../../src/config/schema.ts';
+import { getCaptureSources } from '#config/aws/capture-sources.ts';
+import { MAX_TASK_NODES, planCopyDrillTasks, planDrillTasks } from '#config/aws/drill-tasks.ts';
+import { getDrilledNodes } from '#config/aws/drilled-nodes.ts';
+import { isSecondVaultCopiedOnAws } from '#config/from-aws.ts';
+import { isChainNode } from '#config/order.ts';
+import type { Config } from '#config/schema.ts';
 import type { Remark } from '../app/remarks.ts';
 
 const PROPS = ['`testRestoreEvery` and `testRestoreInFargate`', '`clientImage`', '`secondVault.testRestore`'];

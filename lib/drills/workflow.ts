@@ -1,12 +1,12 @@
 import { Duration } from 'aws-cdk-lib';
 import { Choice, type IChainable, Succeed } from 'aws-cdk-lib/aws-stepfunctions';
 import type { Construct } from 'constructs';
-import type { DrillRequest } from '../../lambdas/drill-begin/contract.ts';
-import { MAX_DRILL_HOURS, MAX_RESTORE_HOURS } from '../../src/core/drills/copies.ts';
-import type { OpenedComponent } from '../../src/core/drills/opened.ts';
-import { CopyBusy } from '../../src/core/drills/ports.ts';
-import type { ComponentName, NodeName } from '../../src/core/names.ts';
-import type { OutputsOf } from '../../src/core/step.ts';
+import { MAX_DRILL_HOURS, MAX_RESTORE_HOURS } from '#core/drills/copies.ts';
+import type { OpenedComponent } from '#core/drills/opened.ts';
+import { CopyBusy } from '#core/drills/ports.ts';
+import type { ComponentName, NodeName } from '#core/names.ts';
+import type { OutputsOf } from '#core/step.ts';
+import type { DrillRequest } from '#lambdas/drill-begin/contract.ts';
 import { buildEqualsCondition, buildIsTrueCondition, createStateRefs, executionId } from '../steps/state-ref.ts';
 import {
   buildCatchAllProps,

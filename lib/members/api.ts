@@ -14,11 +14,11 @@ import { AnyPrincipal, Effect, PolicyDocument, PolicyStatement } from 'aws-cdk-l
 import { LogGroup, RetentionDays } from 'aws-cdk-lib/aws-logs';
 import { CfnSchedule } from 'aws-cdk-lib/aws-scheduler';
 import { Construct } from 'constructs';
-import { type ApiEvent, type ChainDefaults, memberApi } from '../../lambdas/member-api/contract.ts';
-import { getDeliveryDispatchMachineName } from '../../src/core/aws/deployed-names.ts';
-import { ROUTES, type Route } from '../../src/core/members/api.ts';
-import type { MemberAccounts } from '../../src/core/members/list.ts';
-import { MEMBER_LOG_PATTERNS } from '../../src/core/storage/vault-folders.ts';
+import { getDeliveryDispatchMachineName } from '#core/aws/deployed-names.ts';
+import { ROUTES, type Route } from '#core/members/api.ts';
+import type { MemberAccounts } from '#core/members/list.ts';
+import { MEMBER_LOG_PATTERNS } from '#core/storage/vault-folders.ts';
+import { type ApiEvent, type ChainDefaults, memberApi } from '#lambdas/member-api/contract.ts';
 import { type AwsTarget, applyAwsTarget } from '../app/aws-target.ts';
 import { markPartAdded } from '../app/own-app.ts';
 import { findFunctionVpc } from '../network/function-vpc.ts';

@@ -18,19 +18,15 @@ import {
   DELIVERY_ALARM_WARM_UP,
   type DeliveryAlarm,
   notifiesByEmail,
-} from '../../src/core/members/delivery-alarm.ts';
-import {
-  buildMemberBucketPolicy,
-  buildMemberKeyPolicy,
-  buildMemberKeyStatement,
-} from '../../src/core/members/policy.ts';
+} from '#core/members/delivery-alarm.ts';
+import { buildMemberBucketPolicy, buildMemberKeyPolicy, buildMemberKeyStatement } from '#core/members/policy.ts';
 import {
   ABORT_UPLOADS_AFTER_DAYS,
   buildKmsKeyDescription,
   getAccountRegionalPrefix,
   getMemberBucketName,
   MemberBucketSpec,
-} from '../../src/core/members/template.ts';
+} from '#core/members/template.ts';
 import { acknowledge } from '../permissions/acknowledge.ts';
 import { PropsInvalid } from '../props-invalid.ts';
 import { requireRetention } from '../storage/require-retention.ts';

@@ -1,9 +1,9 @@
 import { Duration, Stack, Token } from 'aws-cdk-lib';
 import { ArnPrincipal, Role } from 'aws-cdk-lib/aws-iam';
 import type { Construct } from 'constructs';
-import { getDeliveryRoleName } from '../../src/core/aws/deployed-names.ts';
-import { buildViaServicePattern } from '../../src/core/aws/partitions.ts';
-import type { MemberAccounts } from '../../src/core/members/list.ts';
+import { getDeliveryRoleName } from '#core/aws/deployed-names.ts';
+import { buildViaServicePattern } from '#core/aws/partitions.ts';
+import type { MemberAccounts } from '#core/members/list.ts';
 import { addRolePermission } from '../permissions/grants.ts';
 import { formatRoleArn, refuseChangedArn } from '../permissions/roles.ts';
 import type { Storage } from '../storage/storage.ts';

@@ -1,11 +1,11 @@
 import { Duration } from 'aws-cdk-lib';
 import { Choice, type IChainable, Succeed } from 'aws-cdk-lib/aws-stepfunctions';
 import type { Construct } from 'constructs';
-import type { listMembers } from '../../lambdas/list-members/contract.ts';
-import type { startDeliveries } from '../../lambdas/start-deliveries/contract.ts';
-import { StepFunctionsUnavailable } from '../../src/core/aws/executions.ts';
-import type { MemberId } from '../../src/core/members/members.ts';
-import type { OutputsOf } from '../../src/core/step.ts';
+import { StepFunctionsUnavailable } from '#core/aws/executions.ts';
+import type { MemberId } from '#core/members/members.ts';
+import type { OutputsOf } from '#core/step.ts';
+import type { listMembers } from '#lambdas/list-members/contract.ts';
+import type { startDeliveries } from '#lambdas/start-deliveries/contract.ts';
 import { buildIsTrueCondition, createStateRefs } from '../steps/state-ref.ts';
 import type { StepLambda } from '../steps/step-lambda.ts';
 import { createMapState, VAULT_RETRY, Workflow } from '../steps/workflow-parts.ts';

@@ -1,8 +1,8 @@
-import { isChainNode } from '../../src/config/order.ts';
-import type { Config } from '../../src/config/schema.ts';
-import { getInitialChainSettings } from '../../src/config/sets/every.ts';
-import { MemberAccounts } from '../../src/core/members/list.ts';
-import { MemberId } from '../../src/core/members/members.ts';
+import { isChainNode } from '#config/order.ts';
+import type { Config } from '#config/schema.ts';
+import { getInitialChainSettings } from '#config/sets/every.ts';
+import { MemberAccounts } from '#core/members/list.ts';
+import { MemberId } from '#core/members/members.ts';
 import { getAwsTarget } from '../app/aws-target.ts';
 
 /** Maps each configured member's id to its AWS account. Deliveries write only to buckets of that account. */

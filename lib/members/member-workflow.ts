@@ -1,9 +1,9 @@
 import { Duration } from 'aws-cdk-lib';
 import { Choice, type IChainable, Succeed } from 'aws-cdk-lib/aws-stepfunctions';
 import type { Construct } from 'constructs';
-import type { deliverMember } from '../../lambdas/deliver-member/contract.ts';
-import type { MemberId } from '../../src/core/members/members.ts';
-import type { OutputsOf } from '../../src/core/step.ts';
+import type { MemberId } from '#core/members/members.ts';
+import type { OutputsOf } from '#core/step.ts';
+import type { deliverMember } from '#lambdas/deliver-member/contract.ts';
 import { buildIsTrueCondition, createStateRefs } from '../steps/state-ref.ts';
 import type { StepLambda } from '../steps/step-lambda.ts';
 import { VAULT_RETRY, Workflow } from '../steps/workflow-parts.ts';

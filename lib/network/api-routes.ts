@@ -9,7 +9,7 @@ import {
   MESSAGE_SERVICES,
   type RouteNeeds,
   type SubnetRoutes,
-} from '../../src/core/aws/vpc-routes.ts';
+} from '#core/aws/vpc-routes.ts';
 import { addRefusal } from '../refusals.ts';
 
 /** The services, such as `rds`, for which none of the given constructs is an endpoint in the VPC. */

@@ -1,5 +1,5 @@
 import type { Construct } from 'constructs';
-import type { VpcPlacement } from '../../src/config/nodes.ts';
+import type { VpcPlacement } from '#config/nodes.ts';
 
 const placements = new WeakMap<Construct, VpcPlacement>();
 

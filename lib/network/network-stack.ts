@@ -1,5 +1,5 @@
 import { type App, type Environment, Stack, Tags } from 'aws-cdk-lib';
-import type { Config } from '../../src/config/schema.ts';
+import type { Config } from '#config/schema.ts';
 import { addNetworkTags } from './network-tags.ts';
 
 /** The default of `Tags.of(…).add`. Of two tags with one key, the later one then wins. */

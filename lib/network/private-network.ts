@@ -2,8 +2,8 @@ import { Annotations, Stack } from 'aws-cdk-lib';
 import { type ISecurityGroup, type ISubnet, type IVpc, SecurityGroup, Subnet, Vpc } from 'aws-cdk-lib/aws-ec2';
 import type { Role } from 'aws-cdk-lib/aws-iam';
 import type { Construct } from 'constructs';
-import type { VpcPlacement } from '../../src/config/nodes.ts';
-import { getEndpointName } from '../../src/core/aws/vpc-routes.ts';
+import type { VpcPlacement } from '#config/nodes.ts';
+import { getEndpointName } from '#core/aws/vpc-routes.ts';
 import { addRolePermission } from '../permissions/grants.ts';
 
 /** The VPC, subnets and security groups of a Lambda. */

@@ -1,8 +1,8 @@
 import { Resource, Stack, Token } from 'aws-cdk-lib';
 import type { IBaseService } from 'aws-cdk-lib/aws-ecs';
 import { Construct } from 'constructs';
-import type { Config } from '../../src/config/schema.ts';
-import { ECS_STOP_TAG, listEcsServices } from '../../src/core/restore/deployments.ts';
+import type { Config } from '#config/schema.ts';
+import { ECS_STOP_TAG, listEcsServices } from '#core/restore/deployments.ts';
 import type { CommonNodeProps } from '../props.ts';
 import { PropsInvalid } from '../props-invalid.ts';
 import { toEksConfig } from './eks-deployment.ts';

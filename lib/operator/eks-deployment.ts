@@ -1,8 +1,8 @@
 import { Connections, type IConnectable, type ISecurityGroup, Port } from 'aws-cdk-lib/aws-ec2';
 import { Construct } from 'constructs';
-import type { Config } from '../../src/config/schema.ts';
-import { getEksFunctionName } from '../../src/core/restore/eks-function.ts';
-import { sha256 } from '../../src/io/crypto/digest.ts';
+import type { Config } from '#config/schema.ts';
+import { getEksFunctionName } from '#core/restore/eks-function.ts';
+import { sha256 } from '#io/crypto/digest.ts';
 import { formatArn } from '../permissions/grants.ts';
 import type { CommonNodeProps, EksDeploymentProps } from '../props.ts';
 import { PropsInvalid } from '../props-invalid.ts';

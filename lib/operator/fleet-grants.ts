@@ -1,6 +1,6 @@
 import { Stack, Token } from 'aws-cdk-lib';
 import type { Construct } from 'constructs';
-import { getRegionPartition } from '../../src/core/aws/partitions.ts';
+import { getRegionPartition } from '#core/aws/partitions.ts';
 import { findMembers, type GrantedDatabase, listDatabasePatterns } from './restore-grants.ts';
 
 /*

@@ -18,9 +18,9 @@ import {
   getRecoveryMachineName,
   getSnapshotCopyPattern,
   getSnapshotPrefix,
-} from '../../src/core/aws/deployed-names.ts';
-import { HOLD_STATEMENTS_PREFIX } from '../../src/core/sets/hold.ts';
-import { DEFAULT_LOCK } from '../../src/core/storage/object-lock.ts';
+} from '#core/aws/deployed-names.ts';
+import { HOLD_STATEMENTS_PREFIX } from '#core/sets/hold.ts';
+import { DEFAULT_LOCK } from '#core/storage/object-lock.ts';
 import { acknowledgeWildcards } from '../permissions/acknowledge-wildcards.ts';
 import { listBucketKeyArns } from '../permissions/bucket-encryption.ts';
 import { buildViaServiceCondition, formatAnyKeyArn, formatArn, isDefinedInApp } from '../permissions/grants.ts';

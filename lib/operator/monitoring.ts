@@ -1,7 +1,7 @@
 import { Stack } from 'aws-cdk-lib';
 import { CfnLogGroup } from 'aws-cdk-lib/aws-logs';
 import type { IConstruct } from 'constructs';
-import { getDashboardName, getNamePrefix } from '../../src/core/aws/deployed-names.ts';
+import { getDashboardName, getNamePrefix } from '#core/aws/deployed-names.ts';
 import { formatArn } from '../permissions/grants.ts';
 import type { Storage } from '../storage/storage.ts';
 import type { Permission } from './restore-grants.ts';

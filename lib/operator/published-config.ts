@@ -1,11 +1,11 @@
 import { Annotations, Duration, Stack, Token } from 'aws-cdk-lib';
 import { Construct } from 'constructs';
-import { storeDeployedConfig } from '../../lambdas/store-config/contract.ts';
-import { removeSecretsForStack } from '../../src/config/aws/for-stack.ts';
-import { formatConfig } from '../../src/config/yaml/format.ts';
-import { parseWithSourceMap } from '../../src/config/yaml/source-map.ts';
-import { maskSecrets } from '../../src/config/yaml/without-secrets.ts';
-import { CONFIG_OUTPUT } from '../../src/core/aws/deployed-names.ts';
+import { removeSecretsForStack } from '#config/aws/for-stack.ts';
+import { formatConfig } from '#config/yaml/format.ts';
+import { parseWithSourceMap } from '#config/yaml/source-map.ts';
+import { maskSecrets } from '#config/yaml/without-secrets.ts';
+import { CONFIG_OUTPUT } from '#core/aws/deployed-names.ts';
+import { storeDeployedConfig } from '#lambdas/store-config/contract.ts';
 import { Alarms } from '../alarms/alarms.ts';
 import { addStackOutput } from '../app/aws-target.ts';
 import { countTokens, ensureScheduleStack, isInCrowdedStack } from '../app/crowded.ts';

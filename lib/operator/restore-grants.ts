@@ -1,11 +1,11 @@
 import { Resource, Token } from 'aws-cdk-lib';
 import type { IConstruct } from 'constructs';
-import { type CaptureSources, listRdsSources } from '../../src/core/aws/capture-sources.ts';
-import { getCopyPrefix } from '../../src/core/restore/database-copy.ts';
-import { buildRestoredInstanceName } from '../../src/core/restore/plan.ts';
-import { shortenToDigest } from '../../src/core/restore/rds-names.ts';
-import { type SnapshotKind, toRdsRef } from '../../src/core/snapshots/snapshots.ts';
-import { sha256 } from '../../src/io/crypto/digest.ts';
+import { type CaptureSources, listRdsSources } from '#core/aws/capture-sources.ts';
+import { getCopyPrefix } from '#core/restore/database-copy.ts';
+import { buildRestoredInstanceName } from '#core/restore/plan.ts';
+import { shortenToDigest } from '#core/restore/rds-names.ts';
+import { type SnapshotKind, toRdsRef } from '#core/snapshots/snapshots.ts';
+import { sha256 } from '#io/crypto/digest.ts';
 import { formatArn } from '../permissions/grants.ts';
 import type { Database } from '../props.ts';
 import { Retention } from '../sets/retention.ts';

@@ -1,7 +1,7 @@
 import type { ISecret } from 'aws-cdk-lib/aws-secretsmanager';
-import { listRecoverySecretArns } from '../../src/config/aws/recovery.ts';
-import type { AnyNode } from '../../src/config/nodes.ts';
-import { isSetNode } from '../../src/config/order.ts';
+import { listRecoverySecretArns } from '#config/aws/recovery.ts';
+import type { AnyNode } from '#config/nodes.ts';
+import { isSetNode } from '#config/order.ts';
 import type { GrantContext } from './grants.ts';
 
 /**

@@ -1,6 +1,6 @@
 import { Stack, Tags } from 'aws-cdk-lib';
 import { AccountPrincipal, type IGrantable, PolicyStatement, Role, User } from 'aws-cdk-lib/aws-iam';
-import { buildViaServicePattern } from '../../src/core/aws/partitions.ts';
+import { buildViaServicePattern } from '#core/aws/partitions.ts';
 import type { SecondVaultStack } from '../copies/second-vault-stack.ts';
 import type { SecondPlace } from '../storage/second-vault-location.ts';
 import type { Storage } from '../storage/storage.ts';

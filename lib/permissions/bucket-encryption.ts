@@ -1,12 +1,8 @@
 import { Stack, Token } from 'aws-cdk-lib';
 import type { IKey } from 'aws-cdk-lib/aws-kms';
 import type { Construct } from 'constructs';
-import { getSecondVaultKeyAlias } from '../../src/core/aws/deployed-names.ts';
-import {
-  formatEncryption,
-  getKmsKey,
-  type ServerSideEncryption,
-} from '../../src/core/storage/server-side-encryption.ts';
+import { getSecondVaultKeyAlias } from '#core/aws/deployed-names.ts';
+import { formatEncryption, getKmsKey, type ServerSideEncryption } from '#core/storage/server-side-encryption.ts';
 import { PropsInvalid } from '../props-invalid.ts';
 
 type BucketKey = Pick<IKey, 'keyArn'>;

@@ -3,7 +3,7 @@ import { type IRole, PolicyStatement, type Role } from 'aws-cdk-lib/aws-iam';
 import type { Key } from 'aws-cdk-lib/aws-kms';
 import type { LogGroup } from 'aws-cdk-lib/aws-logs';
 import type { Construct } from 'constructs';
-import { buildViaServicePattern } from '../../src/core/aws/partitions.ts';
+import { buildViaServicePattern } from '#core/aws/partitions.ts';
 import { acknowledgeWildcards } from './acknowledge-wildcards.ts';
 import { listBucketKeyArns } from './bucket-encryption.ts';
 import { watchOwnRoleLimits } from './policy-limits.ts';

@@ -1,9 +1,9 @@
 import { Stack } from 'aws-cdk-lib';
 import type { Role } from 'aws-cdk-lib/aws-iam';
 import type { Construct } from 'constructs';
-import { type CaptureSources, listRdsSources } from '../../src/core/aws/capture-sources.ts';
-import { getClusterSnapshotPrefix, getSnapshotPrefix } from '../../src/core/aws/deployed-names.ts';
-import { TAG, toRdsRef } from '../../src/core/snapshots/snapshots.ts';
+import { type CaptureSources, listRdsSources } from '#core/aws/capture-sources.ts';
+import { getClusterSnapshotPrefix, getSnapshotPrefix } from '#core/aws/deployed-names.ts';
+import { TAG, toRdsRef } from '#core/snapshots/snapshots.ts';
 import { addRolePermission, formatArn, listRdsArns } from './grants.ts';
 
 /** The ARNs of the databases of one kind that are captured as snapshots, and of these snapshots. */

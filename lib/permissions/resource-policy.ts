@@ -3,7 +3,7 @@ import type { PolicyStatement } from 'aws-cdk-lib/aws-iam';
 import type { IKey } from 'aws-cdk-lib/aws-kms';
 import type { IBucket } from 'aws-cdk-lib/aws-s3';
 import type { Construct } from 'constructs';
-import { getRegionPartition } from '../../src/core/aws/partitions.ts';
+import { getRegionPartition } from '#core/aws/partitions.ts';
 
 /** CDK drops a statement for an imported resource in silence. This prints it, with a word for each unknown value. */
 export function addToPolicyOrWarn(scope: Construct, id: string, to: IBucket | IKey, statement: PolicyStatement): void {

@@ -1,7 +1,7 @@
 import { Annotations, AspectPriority, Aspects, CfnResource, Lazy, Stack } from 'aws-cdk-lib';
 import { CfnRole, type Role } from 'aws-cdk-lib/aws-iam';
 import type { Construct } from 'constructs';
-import { buildRoleArn } from '../../src/core/aws/role-path.ts';
+import { buildRoleArn } from '#core/aws/role-path.ts';
 import { refuseAtSynthesis } from '../refusals.ts';
 
 /** The ARN of a role with a fixed name, which need not exist yet. */

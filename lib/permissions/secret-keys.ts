@@ -1,7 +1,7 @@
 import { Stack } from 'aws-cdk-lib';
 import { Role } from 'aws-cdk-lib/aws-iam';
 import type { Construct } from 'constructs';
-import { buildViaServicePattern } from '../../src/core/aws/partitions.ts';
+import { buildViaServicePattern } from '#core/aws/partitions.ts';
 import { addRolePermission, getRecordedGrants } from './grants.ts';
 
 /** Lets each role of `parts` that reads `secretArn`, or any secret, use these keys through Secrets Manager. */

@@ -1,10 +1,10 @@
 import { Duration } from 'aws-cdk-lib';
 import type { Role } from 'aws-cdk-lib/aws-iam';
 import { Construct } from 'constructs';
-import { type ReadBackSettings, readBack } from '../../lambdas/read-back/contract.ts';
-import { AUDITS_PREFIX } from '../../src/core/audit/audit.ts';
-import { getReadBackRoleName } from '../../src/core/aws/deployed-names.ts';
-import { READ_BACK_LAMBDA } from '../../src/core/cost/read-back-cost.ts';
+import { AUDITS_PREFIX } from '#core/audit/audit.ts';
+import { getReadBackRoleName } from '#core/aws/deployed-names.ts';
+import { READ_BACK_LAMBDA } from '#core/cost/read-back-cost.ts';
+import { type ReadBackSettings, readBack } from '#lambdas/read-back/contract.ts';
 import { allowReadingSecondVault, READ_BACK_READER } from '../copies/readers.ts';
 import { scheduleHourlyCall } from '../steps/schedule-starts.ts';
 import { StepLambda } from '../steps/step-lambda.ts';

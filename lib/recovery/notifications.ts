@@ -6,7 +6,7 @@ import type { ITopic } from 'aws-cdk-lib/aws-sns';
 import { type Chain, type IStateMachine, JsonPath, Pass, TaskInput } from 'aws-cdk-lib/aws-stepfunctions';
 import { SnsPublish } from 'aws-cdk-lib/aws-stepfunctions-tasks';
 import { Construct } from 'constructs';
-import { buildChatMessage, buildNotification } from '../../src/core/restore/workflow-notification.ts';
+import { buildChatMessage, buildNotification } from '#core/restore/workflow-notification.ts';
 import {
   addRolePermission,
   buildViaServiceCondition,

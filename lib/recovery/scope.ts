@@ -1,7 +1,7 @@
-import { getCaptureSources } from '../../src/config/aws/capture-sources.ts';
-import { isRecoveredByWorkflow, listRecoverySecretArns } from '../../src/config/aws/recovery.ts';
-import type { Config } from '../../src/config/schema.ts';
-import type { CaptureSources } from '../../src/core/aws/capture-sources.ts';
+import { getCaptureSources } from '#config/aws/capture-sources.ts';
+import { isRecoveredByWorkflow, listRecoverySecretArns } from '#config/aws/recovery.ts';
+import type { Config } from '#config/schema.ts';
+import type { CaptureSources } from '#core/aws/capture-sources.ts';
 import type { GrantContext } from '../operator/grants.ts';
 import { PropsInvalid } from '../props-invalid.ts';
 

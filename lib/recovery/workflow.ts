@@ -17,11 +17,11 @@ import {
 } from 'aws-cdk-lib/aws-stepfunctions';
 import { LambdaInvoke } from 'aws-cdk-lib/aws-stepfunctions-tasks';
 import { Construct } from 'constructs';
-import { CONFIG_OUTPUT, getRecoveryMachineName } from '../../src/core/aws/deployed-names.ts';
-import { getProbeName } from '../../src/core/aws/probe.ts';
-import { advanceRecovery, type WorkflowReport } from '../../src/core/restore/workflow.ts';
-import { buildNotification } from '../../src/core/restore/workflow-notification.ts';
-import { sha256 } from '../../src/io/crypto/digest.ts';
+import { CONFIG_OUTPUT, getRecoveryMachineName } from '#core/aws/deployed-names.ts';
+import { getProbeName } from '#core/aws/probe.ts';
+import { advanceRecovery, type WorkflowReport } from '#core/restore/workflow.ts';
+import { buildNotification } from '#core/restore/workflow-notification.ts';
+import { sha256 } from '#io/crypto/digest.ts';
 import { buildEcsPermissions } from '../operator/ecs-deployment.ts';
 import { hasEksNode } from '../operator/eks-deployment.ts';
 import { grantOperator } from '../operator/grants.ts';

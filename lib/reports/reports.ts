@@ -1,11 +1,11 @@
 import { Duration } from 'aws-cdk-lib';
 import { CfnSchedule } from 'aws-cdk-lib/aws-scheduler';
 import { Construct } from 'constructs';
-import { type ReportSettings, writeReport } from '../../lambdas/write-report/contract.ts';
-import { getReportPolicy } from '../../src/config/reports/report-policy.ts';
-import type { Config } from '../../src/config/schema.ts';
-import { getReportRoleName } from '../../src/core/aws/deployed-names.ts';
-import type { PeriodUnit } from '../../src/core/reports/period.ts';
+import { getReportPolicy } from '#config/reports/report-policy.ts';
+import type { Config } from '#config/schema.ts';
+import { getReportRoleName } from '#core/aws/deployed-names.ts';
+import type { PeriodUnit } from '#core/reports/period.ts';
+import { type ReportSettings, writeReport } from '#lambdas/write-report/contract.ts';
 import { Alarms } from '../alarms/alarms.ts';
 import type { Watch } from '../alarms/watch.ts';
 import { type AwsTarget, applyAwsTarget, getAwsTarget } from '../app/aws-target.ts';

@@ -1,9 +1,9 @@
 import { Duration, Stack } from 'aws-cdk-lib';
 import type { Role } from 'aws-cdk-lib/aws-iam';
 import { Construct } from 'constructs';
-import { renewLocks } from '../../lambdas/renew-locks/contract.ts';
-import type { NetworkName } from '../../src/core/names.ts';
-import type { LockPolicy } from '../../src/core/storage/object-lock.ts';
+import type { NetworkName } from '#core/names.ts';
+import type { LockPolicy } from '#core/storage/object-lock.ts';
+import { renewLocks } from '#lambdas/renew-locks/contract.ts';
 import { Alarms } from '../alarms/alarms.ts';
 import type { AlarmTopics } from '../alarms/topics.ts';
 import { getEncryptionEnvironment } from '../permissions/bucket-encryption.ts';

@@ -1,13 +1,13 @@
 import { Duration } from 'aws-cdk-lib';
 import { Choice, type IChainable, type Map as MapState } from 'aws-cdk-lib/aws-stepfunctions';
 import type { Construct } from 'constructs';
-import { EcsUnavailable } from '../../src/core/aws/dump-task.ts';
-import { SecretsUnavailable } from '../../src/core/sets/identities-secret.ts';
-import type { Run, RunRequest, Ticket } from '../../src/core/sets/run.ts';
-import { SnapshotsUnavailable } from '../../src/core/snapshots/janitor.ts';
-import { DatabaseBusy, RdsUnavailable } from '../../src/core/snapshots/rds.ts';
-import type { Turn } from '../../src/core/snapshots/turns.ts';
-import type { OutputsOf } from '../../src/core/step.ts';
+import { EcsUnavailable } from '#core/aws/dump-task.ts';
+import { SecretsUnavailable } from '#core/sets/identities-secret.ts';
+import type { Run, RunRequest, Ticket } from '#core/sets/run.ts';
+import { SnapshotsUnavailable } from '#core/snapshots/janitor.ts';
+import { DatabaseBusy, RdsUnavailable } from '#core/snapshots/rds.ts';
+import type { Turn } from '#core/snapshots/turns.ts';
+import type { OutputsOf } from '#core/step.ts';
 import { buildEqualsCondition, buildIsTrueCondition, createStateRefs, executionId } from '../steps/state-ref.ts';
 import {
   buildRunFlow,

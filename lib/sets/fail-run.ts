@@ -1,6 +1,6 @@
 import { Duration } from 'aws-cdk-lib';
 import type { Construct } from 'constructs';
-import { failRun } from '../../lambdas/fail-run/contract.ts';
+import { failRun } from '#lambdas/fail-run/contract.ts';
 import { StepLambda } from '../steps/step-lambda.ts';
 import type { Storage } from '../storage/storage.ts';
 

@@ -1,8 +1,8 @@
 import { Duration } from 'aws-cdk-lib';
 import type { Role } from 'aws-cdk-lib/aws-iam';
 import type { Construct } from 'constructs';
-import { preflight, type SnapshotsByNode } from '../../lambdas/preflight/contract.ts';
-import { type CaptureSources, listRdsSources } from '../../src/core/aws/capture-sources.ts';
+import { type CaptureSources, listRdsSources } from '#core/aws/capture-sources.ts';
+import { preflight, type SnapshotsByNode } from '#lambdas/preflight/contract.ts';
 import { addRolePermission } from '../permissions/grants.ts';
 import { allowDescribingSources, buildRdsArns, hasDatabases } from '../permissions/rds-permissions.ts';
 import { StepLambda } from '../steps/step-lambda.ts';

@@ -1,10 +1,10 @@
 import { Duration } from 'aws-cdk-lib';
 import type { CfnFunction } from 'aws-cdk-lib/aws-lambda';
 import type { Construct } from 'constructs';
-import { probe } from '../../lambdas/probe/contract.ts';
-import type { ProbeDeployment } from '../../src/config/aws/probes.ts';
-import { getProbeName } from '../../src/core/aws/probe.ts';
-import { sha256 } from '../../src/io/crypto/digest.ts';
+import type { ProbeDeployment } from '#config/aws/probes.ts';
+import { getProbeName } from '#core/aws/probe.ts';
+import { sha256 } from '#io/crypto/digest.ts';
+import { probe } from '#lambdas/probe/contract.ts';
 import { requireApiRoutes } from '../network/api-routes.ts';
 import { formatArn } from '../permissions/grants.ts';
 import { StepLambda } from '../steps/step-lambda.ts';

@@ -1,8 +1,8 @@
 import { Stack } from 'aws-cdk-lib';
 import type { Role } from 'aws-cdk-lib/aws-iam';
 import type { Construct } from 'constructs';
-import { buildViaServicePattern } from '../../src/core/aws/partitions.ts';
-import type { ProbedDatabase } from '../../src/core/aws/probe.ts';
+import { buildViaServicePattern } from '#core/aws/partitions.ts';
+import type { ProbedDatabase } from '#core/aws/probe.ts';
 import {
   addRolePermission,
   allowReadingSecrets,

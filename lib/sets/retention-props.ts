@@ -1,10 +1,10 @@
 /** The released props of `LedgerBackup` for retention and the read-back. A new setting needs no prop here. */
 
-import type { ReadBackSettings } from '../../lambdas/read-back/contract.ts';
-import type { RetainPolicy } from '../../lambdas/retain-node/contract.ts';
-import { DEFAULT_READ_BACK_BYTES_PER_DAY } from '../../src/core/evidence/due.ts';
-import { keepsAll } from '../../src/core/sets/retention-policy.ts';
-import { pickLongRules } from '../../src/core/sets/retention-state.ts';
+import { DEFAULT_READ_BACK_BYTES_PER_DAY } from '#core/evidence/due.ts';
+import { keepsAll } from '#core/sets/retention-policy.ts';
+import { pickLongRules } from '#core/sets/retention-state.ts';
+import type { ReadBackSettings } from '#lambdas/read-back/contract.ts';
+import type { RetainPolicy } from '#lambdas/retain-node/contract.ts';
 import type { SecondPlace } from '../storage/second-vault-location.ts';
 
 export interface VaultRetentionProps {

@@ -1,12 +1,12 @@
 import { Duration } from 'aws-cdk-lib';
 import type { Role } from 'aws-cdk-lib/aws-iam';
 import { Construct } from 'constructs';
-import { listNodes } from '../../lambdas/list-nodes/contract.ts';
-import { type RetainPolicy, retainNode } from '../../lambdas/retain-node/contract.ts';
-import { getSnapshotPrefix } from '../../src/core/aws/deployed-names.ts';
-import { COPY_TAG, DATABASE_COPIES_PREFIX, getCopyPrefix } from '../../src/core/restore/database-copy.ts';
-import { ACCEPTED_LOSSES_PREFIX } from '../../src/core/sets/accepted-loss.ts';
-import { sha256 } from '../../src/io/crypto/digest.ts';
+import { getSnapshotPrefix } from '#core/aws/deployed-names.ts';
+import { COPY_TAG, DATABASE_COPIES_PREFIX, getCopyPrefix } from '#core/restore/database-copy.ts';
+import { ACCEPTED_LOSSES_PREFIX } from '#core/sets/accepted-loss.ts';
+import { sha256 } from '#io/crypto/digest.ts';
+import { listNodes } from '#lambdas/list-nodes/contract.ts';
+import { type RetainPolicy, retainNode } from '#lambdas/retain-node/contract.ts';
 import { addRolePermission, formatArn, listRdsArns } from '../permissions/grants.ts';
 import { allowDeletingSnapshots, allowListingSnapshots } from '../permissions/rds-permissions.ts';
 import { StepLambda, type StepOf } from '../steps/step-lambda.ts';

@@ -1,11 +1,11 @@
 import { CfnOutput, Duration } from 'aws-cdk-lib';
 import { type Chain, Succeed } from 'aws-cdk-lib/aws-stepfunctions';
 import { Construct } from 'constructs';
-import type { RetainPolicy } from '../../lambdas/retain-node/contract.ts';
-import type { NodeName } from '../../src/core/names.ts';
-import { COPY_REMOVER_OUTPUT } from '../../src/core/restore/database-copy.ts';
-import { SnapshotsUnavailable } from '../../src/core/snapshots/janitor.ts';
-import type { OutputsOf } from '../../src/core/step.ts';
+import type { NodeName } from '#core/names.ts';
+import { COPY_REMOVER_OUTPUT } from '#core/restore/database-copy.ts';
+import { SnapshotsUnavailable } from '#core/snapshots/janitor.ts';
+import type { OutputsOf } from '#core/step.ts';
+import type { RetainPolicy } from '#lambdas/retain-node/contract.ts';
 import { scheduleHourlyExecution } from '../steps/schedule-starts.ts';
 import { createStateRefs } from '../steps/state-ref.ts';
 import {

@@ -11,8 +11,8 @@ import {
 import { Queue, QueueEncryption } from 'aws-cdk-lib/aws-sqs';
 import type { StateMachine } from 'aws-cdk-lib/aws-stepfunctions';
 import { Construct } from 'constructs';
-import { getCheckedTimeOfDay, toCron } from '../../src/core/time/cron.ts';
-import { toRecordedSchedule } from '../../src/core/time/recorded-schedule.ts';
+import { getCheckedTimeOfDay, toCron } from '#core/time/cron.ts';
+import { toRecordedSchedule } from '#core/time/recorded-schedule.ts';
 import { acknowledge } from '../permissions/acknowledge.ts';
 import { addRolePermission, allowStartingExecutions, formatArn } from '../permissions/grants.ts';
 

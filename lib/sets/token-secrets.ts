@@ -2,7 +2,7 @@ import { RemovalPolicy } from 'aws-cdk-lib';
 import type { Role } from 'aws-cdk-lib/aws-iam';
 import { Secret } from 'aws-cdk-lib/aws-secretsmanager';
 import { Construct } from 'constructs';
-import { getTokenSecretName } from '../../src/core/aws/deployed-names.ts';
+import { getTokenSecretName } from '#core/aws/deployed-names.ts';
 import { acknowledge } from '../permissions/acknowledge.ts';
 import { addRolePermission } from '../permissions/grants.ts';
 

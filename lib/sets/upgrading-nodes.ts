@@ -1,11 +1,11 @@
 import type { Role } from 'aws-cdk-lib/aws-iam';
-import type { WrittenUpgradingNodes } from '../../lambdas/claim-slot/contract.ts';
-import type { BackupNode } from '../../src/config/sets/backup-nodes.ts';
-import type { CaptureSources } from '../../src/core/aws/capture-sources.ts';
-import { getProbeName } from '../../src/core/aws/probe.ts';
-import { mayHaveSuccessor } from '../../src/core/sets/generations.ts';
-import { formatRdsAddress, toRdsRef } from '../../src/core/snapshots/snapshots.ts';
-import { sha256 } from '../../src/io/crypto/digest.ts';
+import type { BackupNode } from '#config/sets/backup-nodes.ts';
+import type { CaptureSources } from '#core/aws/capture-sources.ts';
+import { getProbeName } from '#core/aws/probe.ts';
+import { mayHaveSuccessor } from '#core/sets/generations.ts';
+import { formatRdsAddress, toRdsRef } from '#core/snapshots/snapshots.ts';
+import { sha256 } from '#io/crypto/digest.ts';
+import type { WrittenUpgradingNodes } from '#lambdas/claim-slot/contract.ts';
 import { allowInvoking, formatArn } from '../permissions/grants.ts';
 import type { Storage } from '../storage/storage.ts';
 import { listProbedNodes } from './probe.ts';

@@ -1,5 +1,5 @@
 import type { App, Stack } from 'aws-cdk-lib';
-import type { Config } from '../../src/config/schema.ts';
+import type { Config } from '#config/schema.ts';
 import { addRemarks } from '../app/remarks.ts';
 import { createSecondVaultStack } from '../copies/second-vault-stack.ts';
 import { allowDecryptingSecrets } from '../permissions/secret-keys.ts';

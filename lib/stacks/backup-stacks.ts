@@ -1,6 +1,6 @@
 import { type App, Stack } from 'aws-cdk-lib';
-import type { Config } from '../../src/config/schema.ts';
-import { getStackName } from '../../src/core/aws/deployed-names.ts';
+import type { Config } from '#config/schema.ts';
+import { getStackName } from '#core/aws/deployed-names.ts';
 import { NetworkStack } from '../network/network-stack.ts';
 import type { Settings } from '../props.ts';
 import type { GroupBackup } from './group-backup.ts';

@@ -1,9 +1,9 @@
 import { Stack, Token } from 'aws-cdk-lib';
 import type { Construct } from 'constructs';
-import { type EksFunctionPlan, planEksFunctions } from '../../src/config/aws/eks.ts';
-import { PAGER_ONLY } from '../../src/config/aws/problems.ts';
-import type { Config } from '../../src/config/schema.ts';
-import type { getStackName } from '../../src/core/aws/deployed-names.ts';
+import { type EksFunctionPlan, planEksFunctions } from '#config/aws/eks.ts';
+import { PAGER_ONLY } from '#config/aws/problems.ts';
+import type { Config } from '#config/schema.ts';
+import type { getStackName } from '#core/aws/deployed-names.ts';
 import { addRemarks, type Remark, toRemark } from '../app/remarks.ts';
 import { ChainBackup } from '../chain/backup.ts';
 import { buildDrillsProps, Drills } from '../drills/drills.ts';

@@ -1,6 +1,6 @@
-import { isPlaceholderSetting } from '../../src/config/for-deployment.ts';
-import { isChainNode } from '../../src/config/order.ts';
-import type { Config } from '../../src/config/schema.ts';
+import { isPlaceholderSetting } from '#config/for-deployment.ts';
+import { isChainNode } from '#config/order.ts';
+import type { Config } from '#config/schema.ts';
 import type { Remark } from '../app/remarks.ts';
 import { getSecondVaultLocation } from '../storage/second-vault-location.ts';
 import { buildBackupProps } from './backup-props.ts';

@@ -1,6 +1,6 @@
 import { Annotations, Stack } from 'aws-cdk-lib';
 import type { Construct } from 'constructs';
-import { formatShortList } from '../../src/core/text/format-list.ts';
+import { formatShortList } from '#core/text/format-list.ts';
 import type { Database } from '../props.ts';
 import { refuseAtSynthesis } from '../refusals.ts';
 import { renderTemplate } from './template-limits.ts';

@@ -1,10 +1,10 @@
 /** The route from the config to a function's bundle. No construct on the way names a setting. */
 
 import type { Construct } from 'constructs';
-import { readBack, selectReadBackSettings } from '../../lambdas/read-back/contract.ts';
-import { retainNode, selectRetainPolicy } from '../../lambdas/retain-node/contract.ts';
-import { selectCaptureSettings, startCapture } from '../../lambdas/start-capture/contract.ts';
-import type { Config } from '../../src/config/schema.ts';
+import type { Config } from '#config/schema.ts';
+import { readBack, selectReadBackSettings } from '#lambdas/read-back/contract.ts';
+import { retainNode, selectRetainPolicy } from '#lambdas/retain-node/contract.ts';
+import { selectCaptureSettings, startCapture } from '#lambdas/start-capture/contract.ts';
 
 /** By the name of a step: what its contract has selected from the config. */
 export type FunctionSettings = Readonly<Record<string, object>>;

@@ -1,6 +1,6 @@
 import { Stack } from 'aws-cdk-lib';
 import type { Construct } from 'constructs';
-import { ENVIRONMENT_LIMIT } from '../../src/core/aws/capture-environment.ts';
+import { ENVIRONMENT_LIMIT } from '#core/aws/capture-environment.ts';
 import { containsToken } from './contains-token.ts';
 
 /** The steps to which an app may give tokens, and the variable that then has their settings. */

@@ -6,8 +6,8 @@ import { LogGroup, RetentionDays } from 'aws-cdk-lib/aws-logs';
 import { JitterType, JsonPath, TaskInput, Timeout } from 'aws-cdk-lib/aws-stepfunctions';
 import { LambdaInvoke } from 'aws-cdk-lib/aws-stepfunctions-tasks';
 import { Construct } from 'constructs';
-import type { VpcPlacement } from '../../src/config/nodes.ts';
-import type { ErrorClass } from '../../src/core/errors.ts';
+import type { VpcPlacement } from '#config/nodes.ts';
+import type { ErrorClass } from '#core/errors.ts';
 import {
   type AnyStep,
   type EnvOf,
@@ -16,7 +16,7 @@ import {
   type SettingsOf,
   type SettingsPointer,
   toCamelCase,
-} from '../../src/core/step.ts';
+} from '#core/step.ts';
 import { ensureStepBundleFolder, stageBundle } from '../bundle-step.ts';
 import { findFunctionVpc } from '../network/function-vpc.ts';
 import { allowVpcAttachment, importVpcPlacement } from '../network/private-network.ts';

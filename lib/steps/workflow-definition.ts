@@ -1,7 +1,7 @@
 import { Stack } from 'aws-cdk-lib';
 import type { CfnStateMachine, StateMachine } from 'aws-cdk-lib/aws-stepfunctions';
-import { type AllowedMachine, parseAllowedMachine } from '../../src/core/aws/allowed-asl.ts';
-import { type AnyStep, toCamelCase } from '../../src/core/step.ts';
+import { type AllowedMachine, parseAllowedMachine } from '#core/aws/allowed-asl.ts';
+import { type AnyStep, toCamelCase } from '#core/step.ts';
 import type { StepLambda } from './step-lambda.ts';
 
 /**

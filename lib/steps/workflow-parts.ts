@@ -18,10 +18,10 @@ import {
   WaitTime,
 } from 'aws-cdk-lib/aws-stepfunctions';
 import { Construct } from 'constructs';
-import { KmsUnavailable } from '../../src/core/aws/kms.ts';
-import { RdsUnavailable } from '../../src/core/snapshots/rds.ts';
-import type { AnyStep } from '../../src/core/step.ts';
-import { VaultUnavailable } from '../../src/core/vault.ts';
+import { KmsUnavailable } from '#core/aws/kms.ts';
+import { RdsUnavailable } from '#core/snapshots/rds.ts';
+import type { AnyStep } from '#core/step.ts';
+import { VaultUnavailable } from '#core/vault.ts';
 import { acknowledgeWildcards } from '../permissions/acknowledge-wildcards.ts';
 import { recordPermissionReasons } from '../permissions/grants.ts';
 import {

@@ -1,7 +1,7 @@
 import { RemovalPolicy, Tags } from 'aws-cdk-lib';
 import { Key, type KeyProps } from 'aws-cdk-lib/aws-kms';
 import type { Construct } from 'constructs';
-import { getKeyAlias } from '../../src/core/aws/deployed-names.ts';
+import { getKeyAlias } from '#core/aws/deployed-names.ts';
 import { requireRetention } from './require-retention.ts';
 
 export interface RetainedKeyProps extends Pick<KeyProps, 'keySpec' | 'keyUsage'> {

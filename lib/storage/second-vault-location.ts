@@ -1,5 +1,5 @@
-import { usesIntermediateCopies } from '../../src/config/from-aws.ts';
-import type { Config } from '../../src/config/schema.ts';
+import { usesIntermediateCopies } from '#config/from-aws.ts';
+import type { Config } from '#config/schema.ts';
 
 /** Where the second vault is on AWS. */
 export interface SecondPlace {

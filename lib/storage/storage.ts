@@ -3,10 +3,10 @@ import type { Role } from 'aws-cdk-lib/aws-iam';
 import { type Key, KeySpec, KeyUsage } from 'aws-cdk-lib/aws-kms';
 import type { Bucket } from 'aws-cdk-lib/aws-s3';
 import { Construct } from 'constructs';
-import type { Retained } from '../../src/config/schema.ts';
-import type { NetworkName } from '../../src/core/names.ts';
-import { DEFAULT_LOCK, type LockPolicy } from '../../src/core/storage/object-lock.ts';
-import { getLockDays } from '../../src/vault/layout/lock-periods.ts';
+import type { Retained } from '#config/schema.ts';
+import type { NetworkName } from '#core/names.ts';
+import { DEFAULT_LOCK, type LockPolicy } from '#core/storage/object-lock.ts';
+import { getLockDays } from '#vault/layout/lock-periods.ts';
 import { getEncryptionEnvironment } from '../permissions/bucket-encryption.ts';
 import {
   addRolePermission,

@@ -3,8 +3,8 @@ import { AnyPrincipal, Effect, PolicyStatement, ServicePrincipal } from 'aws-cdk
 import type { Key } from 'aws-cdk-lib/aws-kms';
 import { BlockPublicAccess, Bucket, BucketEncryption, BucketPolicy, type IBucket } from 'aws-cdk-lib/aws-s3';
 import type { Construct } from 'constructs';
-import { HIDDEN_VERSION_DAYS } from '../../src/core/cost/stored-sets.ts';
-import { buildHttpsOnlyStatement, buildWriteOnceStatement } from '../../src/core/members/bucket-policy.ts';
+import { HIDDEN_VERSION_DAYS } from '#core/cost/stored-sets.ts';
+import { buildHttpsOnlyStatement, buildWriteOnceStatement } from '#core/members/bucket-policy.ts';
 import { acknowledge } from '../permissions/acknowledge.ts';
 import { addToPolicyOrWarn } from '../permissions/resource-policy.ts';
 import { requireRetention } from './require-retention.ts';

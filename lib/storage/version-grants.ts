@@ -1,6 +1,6 @@
 import type { Role } from 'aws-cdk-lib/aws-iam';
 import type { IBucket } from 'aws-cdk-lib/aws-s3';
-import { HOLD_STATEMENTS_PREFIX } from '../../src/core/sets/hold.ts';
+import { HOLD_STATEMENTS_PREFIX } from '#core/sets/hold.ts';
 import { addRolePermission } from '../permissions/grants.ts';
 import type { Storage } from './storage.ts';
 

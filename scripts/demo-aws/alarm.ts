@@ -7,10 +7,10 @@ import {
 } from '@aws-sdk/client-cloudwatch';
 import { CloudWatchLogsClient, paginateFilterLogEvents } from '@aws-sdk/client-cloudwatch-logs';
 import { DisableKeyCommand, EnableKeyCommand, KMSClient } from '@aws-sdk/client-kms';
-import { TRIAL_NETWORK, TRIAL_STACK } from '../../lib/trial/names.ts';
-import { getAlarmName } from '../../src/core/aws/deployed-names.ts';
-import { tryParseJson } from '../../src/core/parsing/json.ts';
-import { formatCount } from '../../src/core/text/format-count.ts';
+import { getAlarmName } from '#core/aws/deployed-names.ts';
+import { tryParseJson } from '#core/parsing/json.ts';
+import { formatCount } from '#core/text/format-count.ts';
+import { TRIAL_NETWORK, TRIAL_STACK } from '#lib/trial/names.ts';
 import type { Ministack } from '../emulator/ministack.ts';
 import { runWatchdog } from './check-permissions.ts';
 import { DemoStepFailed } from './errors.ts';

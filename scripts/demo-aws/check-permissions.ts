@@ -1,7 +1,7 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { InvokeCommand, LambdaClient } from '@aws-sdk/client-lambda';
-import { watchdog } from '../../lambdas/watchdog/contract.ts';
+import { watchdog } from '#lambdas/watchdog/contract.ts';
 import type { Ministack } from '../emulator/ministack.ts';
 import { listSchedules } from '../emulator/scheduler.ts';
 import { DemoStepFailed } from './errors.ts';

@@ -1,4 +1,4 @@
-import { formatSeconds } from '../../src/core/time/format-seconds.ts';
+import { formatSeconds } from '#core/time/format-seconds.ts';
 
 /** Steps take minutes, and half a minute without any output looks like a hang. */
 const EVERY_MS = 20_000;

@@ -1,4 +1,4 @@
-import { defineError } from '../../src/core/errors.ts';
+import { defineError } from '#core/errors.ts';
 
 export const COMMAND = 'npm run demo:aws --';
 

@@ -2,9 +2,9 @@ import { gunzipSync } from 'node:zlib';
 import { type DBSnapshot, paginateDescribeDBSnapshots, RDSClient } from '@aws-sdk/client-rds';
 import { paginateListObjectsV2, S3Client } from '@aws-sdk/client-s3';
 import { GetSecretValueCommand, SecretsManagerClient } from '@aws-sdk/client-secrets-manager';
-import { TRIAL_CHAIN, TRIAL_MEMBER, TRIAL_NETWORK, TRIAL_VALIDATOR } from '../../lib/trial/names.ts';
-import { getIdentitiesSecretName, getSnapshotPrefix } from '../../src/core/aws/deployed-names.ts';
-import { formatBytes } from '../../src/core/text/format-bytes.ts';
+import { getIdentitiesSecretName, getSnapshotPrefix } from '#core/aws/deployed-names.ts';
+import { formatBytes } from '#core/text/format-bytes.ts';
+import { TRIAL_CHAIN, TRIAL_MEMBER, TRIAL_NETWORK, TRIAL_VALIDATOR } from '#lib/trial/names.ts';
 import { DemoStepFailed } from './errors.ts';
 import type { Target } from './target.ts';
 

@@ -3,7 +3,7 @@ import { mkdir, rm } from 'node:fs/promises';
 import { connect, createServer, type Socket } from 'node:net';
 import { dirname, join } from 'node:path';
 import { createInterface } from 'node:readline';
-import { getErrorCode } from '../../src/core/errors.ts';
+import { getErrorCode } from '#core/errors.ts';
 import type { Deployment } from './pipeline.ts';
 
 // A kept demo is found by a socket, not by a process id, which after a crash may be another program's.

@@ -4,8 +4,8 @@ import { dirname } from 'node:path';
 import { pipeline } from 'node:stream/promises';
 import { CloudFormationClient, paginateDescribeStackEvents } from '@aws-sdk/client-cloudformation';
 import { CloudWatchLogsClient, paginateFilterLogEvents } from '@aws-sdk/client-cloudwatch-logs';
-import { TRIAL_STACK } from '../../lib/trial/names.ts';
-import { getErrorMessage } from '../../src/core/errors.ts';
+import { getErrorMessage } from '#core/errors.ts';
+import { TRIAL_STACK } from '#lib/trial/names.ts';
 import { type Account, listStackResources, selectResourceIds } from './remove.ts';
 
 /** Saves the stack's events and its functions' logs, which the removal deletes. Resolves to a line for the user. */

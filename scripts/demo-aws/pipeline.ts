@@ -6,8 +6,8 @@ import {
   waitUntilStackCreateComplete,
 } from '@aws-sdk/client-cloudformation';
 import { CloudWatchClient, DescribeAlarmsCommand } from '@aws-sdk/client-cloudwatch';
-import * as trial from '../../lib/trial/names.ts';
-import { CONFIG_OUTPUT } from '../../src/core/aws/deployed-names.ts';
+import { CONFIG_OUTPUT } from '#core/aws/deployed-names.ts';
+import * as trial from '#lib/trial/names.ts';
 import { waitFor } from '../emulator/poll.ts';
 import { DemoStepFailed } from './errors.ts';
 import { showIdentities, showMemberFiles, showSnapshots, type TrialComponents } from './evidence.ts';

@@ -2,8 +2,8 @@ import { once } from 'node:events';
 import { existsSync, readFileSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { join } from 'node:path';
-import { getErrorCode } from '../../src/core/errors.ts';
-import { runProgram } from '../../src/io/process/program.ts';
+import { getErrorCode } from '#core/errors.ts';
+import { runProgram } from '#io/process/program.ts';
 import { findEmulatorBin, ROOT } from '../emulator/emulator.ts';
 import { DemoUnavailable } from './errors.ts';
 

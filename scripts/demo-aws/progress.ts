@@ -2,7 +2,7 @@ import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { CloudFormationClient, paginateDescribeStackEvents, type StackEvent } from '@aws-sdk/client-cloudformation';
-import { TRIAL_STACK } from '../../lib/trial/names.ts';
+import { TRIAL_STACK } from '#lib/trial/names.ts';
 import type { Target } from './target.ts';
 
 /** Reports each change in the deployment's progress, until the result is disposed. */

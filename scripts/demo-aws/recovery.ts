@@ -1,11 +1,11 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { InvokeCommand, LambdaClient } from '@aws-sdk/client-lambda';
 import { RDSClient } from '@aws-sdk/client-rds';
-import type { ToyRequest, ToyState } from '../../bin/toy-ledger/validator.ts';
-import { TRIAL_VALIDATOR } from '../../lib/trial/names.ts';
-import { fetchInstance } from '../../src/aws/snapshots/describe.ts';
-import { SOURCE_MARGIN_SECONDS } from '../../src/core/restore/points.ts';
-import type { WorkflowReport } from '../../src/core/restore/workflow.ts';
+import { fetchInstance } from '#aws/snapshots/describe.ts';
+import type { ToyRequest, ToyState } from '#bin/toy-ledger/validator.ts';
+import { SOURCE_MARGIN_SECONDS } from '#core/restore/points.ts';
+import type { WorkflowReport } from '#core/restore/workflow.ts';
+import { TRIAL_VALIDATOR } from '#lib/trial/names.ts';
 import { waitFor } from '../emulator/poll.ts';
 import { DemoStepFailed } from './errors.ts';
 import { shortenDigests } from './evidence.ts';

@@ -2,10 +2,10 @@ import * as cfn from '@aws-sdk/client-cloudformation';
 import * as rds from '@aws-sdk/client-rds';
 import * as s3 from '@aws-sdk/client-s3';
 import { paginateListExecutions, SFNClient, StopExecutionCommand } from '@aws-sdk/client-sfn';
-import { COST_PARAMETER, TRIAL_NETWORK, TRIAL_STACK } from '../../lib/trial/names.ts';
-import { toTagRecord } from '../../src/aws/snapshots/describe.ts';
-import { DRILL_TAG } from '../../src/core/drills/copies.ts';
-import { getErrorMessage } from '../../src/core/errors.ts';
+import { toTagRecord } from '#aws/snapshots/describe.ts';
+import { DRILL_TAG } from '#core/drills/copies.ts';
+import { getErrorMessage } from '#core/errors.ts';
+import { COST_PARAMETER, TRIAL_NETWORK, TRIAL_STACK } from '#lib/trial/names.ts';
 import type { Ministack } from '../emulator/ministack.ts';
 
 /** The stack in which the demo deploys the member's invitation. */

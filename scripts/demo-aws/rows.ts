@@ -1,4 +1,4 @@
-import { formatRow } from '../../src/cli/demo/summary.ts';
+import { formatRow } from '#cli/demo/summary.ts';
 
 const INDENT = '    │ ';
 /** Up to 74 characters that end with a word. A longer word stays whole, so that it can be copied. */

@@ -1,5 +1,5 @@
-import { tryParseJson } from '../../src/core/parsing/json.ts';
-import { runProgram } from '../../src/io/process/program.ts';
+import { tryParseJson } from '#core/parsing/json.ts';
+import { runProgram } from '#io/process/program.ts';
 import { DemoStepFailed } from './errors.ts';
 import { PROGRAM } from './prerequisites.ts';
 import type { Account } from './remove.ts';

@@ -1,7 +1,7 @@
 import { once } from 'node:events';
-import { getExitCode } from '../../src/cli/exit-codes.ts';
-import { formatFailure } from '../../src/cli/render/failure.ts';
-import { formatCount } from '../../src/core/text/format-count.ts';
+import { getExitCode } from '#cli/exit-codes.ts';
+import { formatFailure } from '#cli/render/failure.ts';
+import { formatCount } from '#core/text/format-count.ts';
 import { prepareCdkApp } from '../emulator/cdk.ts';
 import { ACCOUNT, REGION, startMinistack } from '../emulator/ministack.ts';
 import { showAlarm } from './alarm.ts';

@@ -1,12 +1,12 @@
 import { randomUUID } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { AssumeRoleCommand, STSClient } from '@aws-sdk/client-sts';
-import { TRIAL_NETWORK } from '../../lib/trial/names.ts';
-import { extractCredentials } from '../../src/aws/clients/assumed-role.ts';
-import { createDeploymentExecutionsClient } from '../../src/aws/deployment/executions.ts';
-import { getRecoveryMachineName } from '../../src/core/aws/deployed-names.ts';
-import { tryParseJson } from '../../src/core/parsing/json.ts';
-import { WorkflowReport } from '../../src/core/restore/workflow.ts';
+import { extractCredentials } from '#aws/clients/assumed-role.ts';
+import { createDeploymentExecutionsClient } from '#aws/deployment/executions.ts';
+import { getRecoveryMachineName } from '#core/aws/deployed-names.ts';
+import { tryParseJson } from '#core/parsing/json.ts';
+import { WorkflowReport } from '#core/restore/workflow.ts';
+import { TRIAL_NETWORK } from '#lib/trial/names.ts';
 import { DemoStepFailed } from './errors.ts';
 import type { Target } from './target.ts';
 

@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs';
 import { readFile, writeFile } from 'node:fs/promises';
 import { delimiter, join } from 'node:path';
-import { runProgram } from '../../src/io/process/program.ts';
+import { runProgram } from '#io/process/program.ts';
 import { BIN, ROOT } from './emulator.ts';
 import type { Ministack } from './ministack.ts';
 

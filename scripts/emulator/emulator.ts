@@ -2,9 +2,9 @@ import { existsSync } from 'node:fs';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { homedir, tmpdir } from 'node:os';
 import { delimiter, join } from 'node:path';
-import { wrapInStdinWatchdogShell } from '../../src/io/process/keeper.ts';
-import { startProgram } from '../../src/io/process/program.ts';
-import { reserveFreePorts } from '../../src/io/process/supervised-program.ts';
+import { wrapInStdinWatchdogShell } from '#io/process/keeper.ts';
+import { startProgram } from '#io/process/program.ts';
+import { reserveFreePorts } from '#io/process/supervised-program.ts';
 import { waitFor } from './poll.ts';
 
 export const ROOT = join(import.meta.dirname, '../..');

@@ -3,7 +3,7 @@ import { readFile, rename, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { CreateDBInstanceCommand, type RDSClient } from '@aws-sdk/client-rds';
 import { Client } from 'pg';
-import { listToolFolders } from '../../src/io/postgres/tool-folder.ts';
+import { listToolFolders } from '#io/postgres/tool-folder.ts';
 import type { Emulator } from './emulator.ts';
 
 const PROGRAMS = ['initdb', 'postgres', 'pg_ctl', 'psql', 'pg_basebackup'];

@@ -1,5 +1,5 @@
-import { ALARMS, getRunbookPath, isServeAlarm } from '../../src/core/alarms/alarms.ts';
-import { type MetricName, toFullMetricName } from '../../src/features/serve/metrics/names.ts';
+import { ALARMS, getRunbookPath, isServeAlarm } from '#core/alarms/alarms.ts';
+import { type MetricName, toFullMetricName } from '#features/serve/metrics/names.ts';
 
 const DATASOURCE = { type: 'prometheus', uid: '${datasource}' };
 const GRID_COLUMNS = 24;

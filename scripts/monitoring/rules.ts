@@ -1,6 +1,6 @@
 import { stringify } from 'yaml';
-import { ALARMS, type Alarm, type AlarmName, getRunbookPath, isServeAlarm } from '../../src/core/alarms/alarms.ts';
-import { type MetricName, STALE_AFTER_SECONDS, toFullMetricName } from '../../src/features/serve/metrics/names.ts';
+import { ALARMS, type Alarm, type AlarmName, getRunbookPath, isServeAlarm } from '#core/alarms/alarms.ts';
+import { type MetricName, STALE_AFTER_SECONDS, toFullMetricName } from '#features/serve/metrics/names.ts';
 
 /** Matches every `serve`. The chart replaces this text by the labels of its own Service. */
 const EVERY_SERVE = 'network!=""';

@@ -1,8 +1,8 @@
 import { createInterface } from 'node:readline';
 import { Writable } from 'node:stream';
-import type { Ask } from '../features/setup/discover/discovery.ts';
-import { Interrupted } from '../features/shared/errors/interrupted.ts';
-import { UsageError } from '../features/shared/usage-error.ts';
+import type { Ask } from '#features/setup/discover/discovery.ts';
+import { Interrupted } from '#features/shared/errors/interrupted.ts';
+import { UsageError } from '#features/shared/usage-error.ts';
 
 /** Asks on a terminal. A secret is not echoed. Ctrl-C and `signal` reject with `Interrupted`, Ctrl-D with `UsageError`. */
 export const createAsk =

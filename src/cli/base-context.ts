@@ -1,7 +1,7 @@
-import { quoteShellArg, quoteShellPath } from '../core/text/shell-quote.ts';
-import type { BaseContext, CommandOptions } from '../features/shared/context.ts';
-import { resolveUserPath } from '../features/shared/system/paths.ts';
-import { readUserName } from '../io/system/user.ts';
+import { quoteShellArg, quoteShellPath } from '#core/text/shell-quote.ts';
+import type { BaseContext, CommandOptions } from '#features/shared/context.ts';
+import { resolveUserPath } from '#features/shared/system/paths.ts';
+import { readUserName } from '#io/system/user.ts';
 import { type CliContext, CONFIG_VARIABLE, DEFAULT_CONFIG } from './command.ts';
 import { LINE_EVERY_MS } from './render/progress.ts';
 

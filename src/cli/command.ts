@@ -1,7 +1,7 @@
 import type { Command } from 'commander';
 import type * as z from 'zod';
-import type { Clock, ConvertFileTime, Progress } from '../core/ports.ts';
-import type { Ask } from '../features/setup/discover/discovery.ts';
+import type { Clock, ConvertFileTime, Progress } from '#core/ports.ts';
+import type { Ask } from '#features/setup/discover/discovery.ts';
 import type { ExitCode } from './exit-codes.ts';
 
 /** Everything outside the process that a command may use. */

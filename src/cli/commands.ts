@@ -1,4 +1,4 @@
-import * as ledgers from '../protocols/lists/commands.ts';
+import * as ledgers from '#protocols/lists/commands.ts';
 import type { CommandModule } from './command.ts';
 
 export interface CommandEntry {

@@ -1,16 +1,16 @@
-import { ConfigMissing } from '../config/missing.ts';
-import { listAsOfWarnings } from '../features/shared/advice/addresses.ts';
-import { describeConfig, loadConfig } from '../features/shared/config.ts';
+import { ConfigMissing } from '#config/missing.ts';
+import { listAsOfWarnings } from '#features/shared/advice/addresses.ts';
+import { describeConfig, loadConfig } from '#features/shared/config.ts';
 import {
   type Context,
   createContext,
   createVaultContext,
   type VaultAccess,
   type VaultContext,
-} from '../features/shared/context.ts';
-import { identifyActor } from '../features/shared/requests/caller.ts';
-import { RehearsalOnly } from '../features/shared/requests/rehearsal.ts';
-import { getAsOf } from '../features/shared/vaults.ts';
+} from '#features/shared/context.ts';
+import { identifyActor } from '#features/shared/requests/caller.ts';
+import { RehearsalOnly } from '#features/shared/requests/rehearsal.ts';
+import { getAsOf } from '#features/shared/vaults.ts';
 import { createBaseContext } from './base-context.ts';
 import { type CliContext } from './command.ts';
 

@@ -1,6 +1,6 @@
-import type { ErrorKind } from '../core/errors.ts';
-import { getErrorKind } from '../features/shared/errors/describe-error.ts';
-import { Interrupted } from '../features/shared/errors/interrupted.ts';
+import type { ErrorKind } from '#core/errors.ts';
+import { getErrorKind } from '#features/shared/errors/describe-error.ts';
+import { Interrupted } from '#features/shared/errors/interrupted.ts';
 
 /** All exit codes. Every `--help` and `docs/cli.md` print this table. */
 export const EXIT_CODES = [

@@ -1,5 +1,5 @@
-import { readOrElse } from '../core/errors.ts';
-import type { VaultAccess } from '../features/shared/context.ts';
+import { readOrElse } from '#core/errors.ts';
+import type { VaultAccess } from '#features/shared/context.ts';
 import type { CliContext } from './command.ts';
 import { loadVaultContext } from './context.ts';
 
@@ -8,7 +8,7 @@ export async function warnOfHiddenBackups(cli: CliContext, access: VaultAccess, 
   const explain = async () => {
     const ctx = await loadVaultContext({ ...cli, warn: () => {} }, access);
     if ((await ctx.openVault()).versions === undefined) return undefined;
-    return (await import('../features/shared/inventory/losses.ts')).explainMissingBackups(ctx, hasFailed);
+    return (await import('#features/shared/inventory/losses.ts')).explainMissingBackups(ctx, hasFailed);
   };
   const text = await readOrElse(
     async () => explain(),

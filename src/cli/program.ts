@@ -1,5 +1,5 @@
 import { Command, Option } from 'commander';
-import { withoutV8NewSpaceGrowth } from '../io/system/new-space.ts';
+import { withoutV8NewSpaceGrowth } from '#io/system/new-space.ts';
 import {
   type CliContext,
   CONFIG_VARIABLE,

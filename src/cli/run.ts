@@ -1,8 +1,8 @@
 import { type Command, CommanderError } from 'commander';
-import type { VaultAccess } from '../features/shared/context.ts';
-import { Interrupted, type TerminationSignal } from '../features/shared/errors/interrupted.ts';
-import { runInterruptibly } from '../features/shared/transfer/interruptible.ts';
-import { UsageError } from '../features/shared/usage-error.ts';
+import type { VaultAccess } from '#features/shared/context.ts';
+import { Interrupted, type TerminationSignal } from '#features/shared/errors/interrupted.ts';
+import { runInterruptibly } from '#features/shared/transfer/interruptible.ts';
+import { UsageError } from '#features/shared/usage-error.ts';
 import type { CliContext, CommandResult, GlobalFlags } from './command.ts';
 import { type ExitCode, getExitCode } from './exit-codes.ts';
 import { getCommandPath } from './help/help.ts';
@@ -53,7 +53,7 @@ async function executeCommand(args: readonly string[], deps: CliDeps, signal: Ab
     async (parsed, handler) => {
       flags = parsed;
       if (parsed.stack !== undefined) {
-        const { fetchStackConfig } = await import('../features/shared/aws/stack-config.ts');
+        const { fetchStackConfig } = await import('#features/shared/aws/stack-config.ts');
         flags = { ...parsed, config: await fetchStackConfig(parsed.stack, deps) };
       }
       const ask = flags.json ? undefined : deps.createAsk?.(signal);
@@ -85,7 +85,7 @@ async function warnOfAddresses(cli: CliContext, command: Command): Promise<void>
   const addresses = values.filter((value) => typeof value === 'string').filter((text) => /^\w+:.*\?/.test(text));
   if (addresses.length === 0) return;
 
-  const { listAddressWarnings } = await import('../features/shared/advice/addresses.ts');
+  const { listAddressWarnings } = await import('#features/shared/advice/addresses.ts');
   const warnings = addresses.flatMap((address) => listAddressWarnings(address, cli.clock.now()));
   for (const warning of new Set(warnings)) cli.warn(warning);
 }

@@ -1,7 +1,7 @@
 import { dirname, resolve } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
-import { Sha256 } from '../core/names.ts';
-import { NotACron, toCron } from '../core/time/cron.ts';
+import { Sha256 } from '#core/names.ts';
+import { NotACron, toCron } from '#core/time/cron.ts';
 import { findDrillTaskProblems } from './aws/drill-tasks.ts';
 import { findEksProblems } from './aws/eks.ts';
 import { findProbeProblems } from './aws/probes.ts';

@@ -1,5 +1,5 @@
-import type { AwsEnvironment } from '../core/aws/executions.ts';
-import { listNonDatabaseComponents } from '../protocols/registry.ts';
+import type { AwsEnvironment } from '#core/aws/executions.ts';
+import { listNonDatabaseComponents } from '#protocols/registry.ts';
 import type { AnyNode, EthereumNode, RpcNode, Secret } from './nodes.ts';
 import { isChainNode } from './order.ts';
 import type { Config } from './schema.ts';

@@ -1,4 +1,4 @@
-import { defineError } from '../core/errors.ts';
+import { defineError } from '#core/errors.ts';
 
 /** The config cannot be read. */
 export const ConfigMissing = defineError('ConfigMissing', 'usage');

@@ -1,13 +1,13 @@
 import * as z from 'zod';
-import { ledgers } from '../protocols/ledgers.ts';
-import type { EthereumNode } from '../protocols/schema/chain-node.ts';
-import type { SetNode } from '../protocols/schema/node-schema.ts';
+import { ledgers } from '#protocols/ledgers.ts';
+import type { EthereumNode } from '#protocols/schema/chain-node.ts';
+import type { SetNode } from '#protocols/schema/node-schema.ts';
 
-export type { EthereumNode } from '../protocols/schema/chain-node.ts';
-export type { PostgresConfig, TestVpc, VpcPlacement } from '../protocols/schema/node-fields.ts';
-export type { ComponentConfig, DeploymentConfig, SetNode } from '../protocols/schema/node-schema.ts';
-export type { RpcNode } from '../protocols/schema/rpc-node.ts';
-export type { Secret } from '../protocols/schema/values.ts';
+export type { EthereumNode } from '#protocols/schema/chain-node.ts';
+export type { PostgresConfig, TestVpc, VpcPlacement } from '#protocols/schema/node-fields.ts';
+export type { ComponentConfig, DeploymentConfig, SetNode } from '#protocols/schema/node-schema.ts';
+export type { RpcNode } from '#protocols/schema/rpc-node.ts';
+export type { Secret } from '#protocols/schema/values.ts';
 
 /** A node of any ledger. Fields that only one ledger has are read only by that ledger's functions. */
 export type AnyNode = SetNode | EthereumNode;

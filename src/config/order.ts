@@ -1,10 +1,10 @@
-import { LedgerholdError } from '../core/errors.ts';
-import { ComponentName } from '../core/names.ts';
-import type { Run } from '../core/sets/run.ts';
-import { type OneMoment, SharedSource, type SourceIdentity, sortIntoWaves } from '../core/sets/waves.ts';
-import { delaySharedOrderers, findSharedOrderersRemedy } from '../protocols/canton/orderer/layout.ts';
-import type { Protocol } from '../protocols/protocol.ts';
-import { getLedger, getProtocol, getSetLedger, listNonDatabaseComponents } from '../protocols/registry.ts';
+import { LedgerholdError } from '#core/errors.ts';
+import { ComponentName } from '#core/names.ts';
+import type { Run } from '#core/sets/run.ts';
+import { type OneMoment, SharedSource, type SourceIdentity, sortIntoWaves } from '#core/sets/waves.ts';
+import { delaySharedOrderers, findSharedOrderersRemedy } from '#protocols/canton/orderer/layout.ts';
+import type { Protocol } from '#protocols/protocol.ts';
+import { getLedger, getProtocol, getSetLedger, listNonDatabaseComponents } from '#protocols/registry.ts';
 import { getChainCompanionNode, listChainCompanionNodes } from './chain/payloads.ts';
 import type { AnyNode, ComponentConfig, EthereumNode, PostgresConfig, SetNode } from './nodes.ts';
 import { getLayout } from './sections/layout.ts';

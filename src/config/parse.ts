@@ -1,7 +1,7 @@
 import type * as z from 'zod';
-import { LedgerholdError } from '../core/errors.ts';
-import { isObject } from '../core/parsing/json.ts';
-import { formatCount } from '../core/text/format-count.ts';
+import { LedgerholdError } from '#core/errors.ts';
+import { isObject } from '#core/parsing/json.ts';
+import { formatCount } from '#core/text/format-count.ts';
 import { findArchiveProblems } from './aws/archive-problems.ts';
 import { findNodeListProblems } from './order.ts';
 import { findHistoryProblems } from './retention/history.ts';

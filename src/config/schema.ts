@@ -1,14 +1,14 @@
 import * as z from 'zod';
-import { getSecondVaultRoleName } from '../core/aws/deployed-names.ts';
-import { KEY_ARN, REGION_NAME } from '../core/aws/partitions.ts';
-import { RolePath } from '../core/aws/role-path.ts';
-import { DrillTaskSize } from '../core/drills/task.ts';
-import { NetworkName } from '../core/names.ts';
-import { RegionNameMap } from '../core/restore/other-region.ts';
-import { hasKeySecrets, listOwnFiles } from '../protocols/schema/chain-node.ts';
-import { FunctionVpc, TestVpc } from '../protocols/schema/node-fields.ts';
-import { Objectives } from '../protocols/schema/objectives.ts';
-import { Retention } from '../protocols/schema/retention.ts';
+import { getSecondVaultRoleName } from '#core/aws/deployed-names.ts';
+import { KEY_ARN, REGION_NAME } from '#core/aws/partitions.ts';
+import { RolePath } from '#core/aws/role-path.ts';
+import { DrillTaskSize } from '#core/drills/task.ts';
+import { NetworkName } from '#core/names.ts';
+import { RegionNameMap } from '#core/restore/other-region.ts';
+import { hasKeySecrets, listOwnFiles } from '#protocols/schema/chain-node.ts';
+import { FunctionVpc, TestVpc } from '#protocols/schema/node-fields.ts';
+import { Objectives } from '#protocols/schema/objectives.ts';
+import { Retention } from '#protocols/schema/retention.ts';
 import {
   Bytes,
   BytesPerSecond,
@@ -17,9 +17,9 @@ import {
   Secret,
   ServiceUrl,
   TimeZone,
-} from '../protocols/schema/values.ts';
-import { LOCATION_SCHEMAS } from '../stores/kinds.ts';
-import { AwsAccount, Days, EncryptionSetting, ObjectLockSettings, S3Settings } from '../stores/s3/kind.ts';
+} from '#protocols/schema/values.ts';
+import { LOCATION_SCHEMAS } from '#stores/kinds.ts';
+import { AwsAccount, Days, EncryptionSetting, ObjectLockSettings, S3Settings } from '#stores/s3/kind.ts';
 import { Node } from './nodes.ts';
 import { isChainNode } from './order.ts';
 import { findEncryptionProblems, inheritEncryption } from './sections/bucket-encryption.ts';

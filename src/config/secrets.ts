@@ -1,5 +1,5 @@
-import { defineError } from '../core/errors.ts';
-import type { Secret } from '../protocols/schema/values.ts';
+import { defineError } from '#core/errors.ts';
+import type { Secret } from '#protocols/schema/values.ts';
 
 /** Reads secrets, only when they are needed. */
 export interface SecretSources {

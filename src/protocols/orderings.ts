@@ -1,5 +1,5 @@
-import { defineError } from '../core/errors.ts';
-import { formatSuggestion } from '../core/text/nearest.ts';
+import { defineError } from '#core/errors.ts';
+import { formatSuggestion } from '#core/text/nearest.ts';
 import * as listed from './lists/orderings.ts';
 import type { ProtocolOrdering } from './protocol.ts';
 

@@ -1,7 +1,7 @@
-import type { DeploymentSteps } from '../core/restore/plan.ts';
-import type { FactQuery, Facts } from '../core/sets/facts.ts';
-import type { OutsidePart } from '../core/sets/ledger-copies.ts';
-import type { Invariant, Reading } from '../core/sets/positions.ts';
+import type { DeploymentSteps } from '#core/restore/plan.ts';
+import type { FactQuery, Facts } from '#core/sets/facts.ts';
+import type { OutsidePart } from '#core/sets/ledger-copies.ts';
+import type { Invariant, Reading } from '#core/sets/positions.ts';
 
 /** One kind of component that a ledger's nodes have, such as a participant's database, and how it is captured. */
 export interface Role {

@@ -1,4 +1,4 @@
-import { toInstant } from '../core/names.ts';
+import { toInstant } from '#core/names.ts';
 
 /** Settings that every kind of bucket has. */
 export interface BucketSettings {

@@ -1,10 +1,10 @@
 import * as z from 'zod';
-import type { ConvertFileTime } from '../core/ports.ts';
-import type { DefaultLocking, Renewal, RenewalRequest } from '../core/storage/object-lock.ts';
-import type { TestedUpload } from '../core/storage/test-part.ts';
-import { parseExactTime } from '../core/time/parse-time.ts';
-import type { Vault, VaultJanitor } from '../core/vault.ts';
-import type { Secret } from '../protocols/schema/values.ts';
+import type { ConvertFileTime } from '#core/ports.ts';
+import type { DefaultLocking, Renewal, RenewalRequest } from '#core/storage/object-lock.ts';
+import type { TestedUpload } from '#core/storage/test-part.ts';
+import { parseExactTime } from '#core/time/parse-time.ts';
+import type { Vault, VaultJanitor } from '#core/vault.ts';
+import type { Secret } from '#protocols/schema/values.ts';
 
 /** A kind of vault: its settings and its address. Loads no SDK, so that the config and the stacks can use it. */
 export interface VaultKind<Settings> {

@@ -1,9 +1,9 @@
 import { randomUUID } from 'node:crypto';
 import { Readable } from 'node:stream';
 import pLimit from 'p-limit';
-import { defineError, getErrorMessage, ignoreError, LedgerholdError, readOrElse } from '../core/errors.ts';
-import { normalizeServerUrl } from '../core/parsing/normalize-url.ts';
-import { PASSED_KEY, TEST_PART_KEY } from '../core/storage/test-part.ts';
+import { defineError, getErrorMessage, ignoreError, LedgerholdError, readOrElse } from '#core/errors.ts';
+import { normalizeServerUrl } from '#core/parsing/normalize-url.ts';
+import { PASSED_KEY, TEST_PART_KEY } from '#core/storage/test-part.ts';
 import {
   ColdObject,
   KeyTaken,
@@ -12,18 +12,18 @@ import {
   type Vault,
   VaultUnavailable,
   VaultUnfit,
-} from '../core/vault.ts';
-import { awaitAnswer, awaitEachAnswer, listErrorCodes, retryDuringOutage } from '../io/async/outages.ts';
-import { getPushback } from '../io/async/pushback.ts';
-import { hashStream } from '../io/crypto/hash-stream.ts';
-import { GatewayAnswer } from '../io/http/store-answers.ts';
-import { readSmallObject } from '../vault/access/get-small.ts';
-import { assertValidKey, assertValidPrefix, isValidKey } from '../vault/layout/keys.ts';
-import { withAbortSignal } from '../vault/transfer/blocks.ts';
-import { createRangeFallback } from '../vault/transfer/range-fallback.ts';
-import type { RangeRequest, RangeResponse, RangeSource } from '../vault/transfer/range-source.ts';
-import { readInRanges } from '../vault/transfer/read-ranges.ts';
-import { startStallTimer } from '../vault/transfer/stall-timer.ts';
+} from '#core/vault.ts';
+import { awaitAnswer, awaitEachAnswer, listErrorCodes, retryDuringOutage } from '#io/async/outages.ts';
+import { getPushback } from '#io/async/pushback.ts';
+import { hashStream } from '#io/crypto/hash-stream.ts';
+import { GatewayAnswer } from '#io/http/store-answers.ts';
+import { readSmallObject } from '#vault/access/get-small.ts';
+import { assertValidKey, assertValidPrefix, isValidKey } from '#vault/layout/keys.ts';
+import { withAbortSignal } from '#vault/transfer/blocks.ts';
+import { createRangeFallback } from '#vault/transfer/range-fallback.ts';
+import type { RangeRequest, RangeResponse, RangeSource } from '#vault/transfer/range-source.ts';
+import { readInRanges } from '#vault/transfer/read-ranges.ts';
+import { startStallTimer } from '#vault/transfer/stall-timer.ts';
 import type { BucketSettings } from './address.ts';
 import type { Store } from './kind.ts';
 import { withResumedListings } from './resumed-reads.ts';

@@ -1,9 +1,9 @@
-import { getErrorCode } from '../core/errors.ts';
-import { isServerOutage } from '../io/async/outages.ts';
-import { getPacer } from '../io/async/pacer.ts';
-import { getPushback, markPushback, type ResponseHead } from '../io/async/pushback.ts';
-import { createJitteredTiming, systemRetryTiming, withRetry } from '../io/async/retry.ts';
-import { findGatewayAnswer, readStorePushback } from '../io/http/store-answers.ts';
+import { getErrorCode } from '#core/errors.ts';
+import { isServerOutage } from '#io/async/outages.ts';
+import { getPacer } from '#io/async/pacer.ts';
+import { getPushback, markPushback, type ResponseHead } from '#io/async/pushback.ts';
+import { createJitteredTiming, systemRetryTiming, withRetry } from '#io/async/retry.ts';
+import { findGatewayAnswer, readStorePushback } from '#io/http/store-answers.ts';
 import type { Upload } from './object-store.ts';
 
 /** Makes one request of an SDK whose own retries are off. Rejects with the SDK's error, or with `GatewayAnswer`. */

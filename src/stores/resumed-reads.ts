@@ -1,6 +1,6 @@
-import type { Vault } from '../core/vault.ts';
-import { isInTransfer, isServerOutage, trackOutage } from '../io/async/outages.ts';
-import { readSmallObject } from '../vault/access/get-small.ts';
+import type { Vault } from '#core/vault.ts';
+import { isInTransfer, isServerOutage, trackOutage } from '#io/async/outages.ts';
+import { readSmallObject } from '#vault/access/get-small.ts';
 
 async function* resume<T>(
   url: string,

@@ -2,9 +2,9 @@ import { type Context, Hono, type MiddlewareHandler } from 'hono';
 import { bodyLimit } from 'hono/body-limit';
 import { secureHeaders } from 'hono/secure-headers';
 import type { ContentfulStatusCode } from 'hono/utils/http-status';
-import { type ErrorKind, LedgerholdError } from '../core/errors.ts';
-import type { ConsoleService } from '../features/console/service.ts';
-import { UsageError } from '../features/shared/usage-error.ts';
+import { type ErrorKind, LedgerholdError } from '#core/errors.ts';
+import type { ConsoleService } from '#features/console/service.ts';
+import { UsageError } from '#features/shared/usage-error.ts';
 import type { Assets } from './assets.ts';
 import type { ConsoleSession } from './sessions.ts';
 

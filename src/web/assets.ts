@@ -1,8 +1,8 @@
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { html } from 'hono/html';
-import { PACKAGE_ROOT } from '../features/shared/system/package-root.ts';
-import { UsageError } from '../features/shared/usage-error.ts';
+import { PACKAGE_ROOT } from '#features/shared/system/package-root.ts';
+import { UsageError } from '#features/shared/usage-error.ts';
 
 /** The page's files by path. No part of a request is ever used as a file name. */
 export type Assets = ReadonlyMap<string, { readonly type: string; readonly text: string }>;

@@ -1,6 +1,6 @@
 import { type Context, Hono } from 'hono';
 import * as z from 'zod';
-import type { Clock } from '../core/ports.ts';
+import type { Clock } from '#core/ports.ts';
 import { readJsonBody, refuse, type SignIn } from './app.ts';
 import { createSessions, createToken, digestToken } from './sessions.ts';
 

@@ -1,11 +1,11 @@
 import { Hono, type Context as HonoContext } from 'hono';
 import { deleteCookie, getCookie, getSignedCookie, setCookie, setSignedCookie } from 'hono/cookie';
-import type { ConsoleConfig } from '../config/sections/console.ts';
-import type { SignInProvider } from '../features/console/people.ts';
-import type { BaseContext } from '../features/shared/context.ts';
-import { describeError } from '../features/shared/errors/describe-error.ts';
-import { logProgress, logWarning } from '../features/shared/log.ts';
-import type { Challenge } from '../io/http/oidc.ts';
+import type { ConsoleConfig } from '#config/sections/console.ts';
+import type { SignInProvider } from '#features/console/people.ts';
+import type { BaseContext } from '#features/shared/context.ts';
+import { describeError } from '#features/shared/errors/describe-error.ts';
+import { logProgress, logWarning } from '#features/shared/log.ts';
+import type { Challenge } from '#io/http/oidc.ts';
 import { refuse, type SignIn } from './app.ts';
 import { formatRefusalPage, getBasePath } from './assets.ts';
 import { createSessions, createToken, digestToken } from './sessions.ts';

@@ -1,6 +1,6 @@
 import { createHash, randomBytes } from 'node:crypto';
-import type { Clock } from '../core/ports.ts';
-import type { PersonJson } from '../features/console/contract.ts';
+import type { Clock } from '#core/ports.ts';
+import type { PersonJson } from '#features/console/contract.ts';
 
 export interface ConsoleSession {
   /** Absent for whoever has started `ledgerhold console`. */

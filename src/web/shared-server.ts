@@ -1,10 +1,10 @@
-import type { ConsoleConfig } from '../config/sections/console.ts';
-import { createIdentityProvider } from '../features/console/people.ts';
-import { openVaultConsole } from '../features/console/vault-console.ts';
-import { type ListenAddress, type Listener, startListener } from '../features/serve/listener.ts';
-import type { Context } from '../features/shared/context.ts';
-import { describeError } from '../features/shared/errors/describe-error.ts';
-import { logWarning } from '../features/shared/log.ts';
+import type { ConsoleConfig } from '#config/sections/console.ts';
+import { createIdentityProvider } from '#features/console/people.ts';
+import { openVaultConsole } from '#features/console/vault-console.ts';
+import { type ListenAddress, type Listener, startListener } from '#features/serve/listener.ts';
+import type { Context } from '#features/shared/context.ts';
+import { describeError } from '#features/shared/errors/describe-error.ts';
+import { logWarning } from '#features/shared/log.ts';
 import { createConsoleApp } from './app.ts';
 import { getBasePath, loadAssets } from './assets.ts';
 import { CALLBACK_PATH, createOidcSignIn } from './oidc-sign-in.ts';

@@ -3,8 +3,8 @@ import { createServer, type Server } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
-import { generateAgeIdentity } from '../../src/io/crypto/age.ts';
-import { generateSigningKeyFile } from '../../src/local/keys/key-file-signer.ts';
+import { generateAgeIdentity } from '#io/crypto/age.ts';
+import { generateSigningKeyFile } from '#local/keys/key-file-signer.ts';
 import { type ProgramResult, runJson } from '../support/cli/fixture.ts';
 
 interface Listener {

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
-import { splitBlocks } from '../../src/protocols/ethereum/blocks/split-blocks.ts';
+import { splitBlocks } from '#protocols/ethereum/blocks/split-blocks.ts';
 import { type EthereumNode, startFakeEthereumNode } from '../fakes/chain/ethereum-node.ts';
 import { runCli } from '../support/cli/cli.ts';
 import { readFixture } from '../support/fixtures.ts';

@@ -1,10 +1,10 @@
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, test } from '@jest/globals';
-import { createFolderVault } from '../../src/local/folder/folder-vault.ts';
-import { getProtocol } from '../../src/protocols/registry.ts';
-import { getCanonicalRecords, readHistory } from '../../src/vault/chain/history.ts';
-import { verifyVault } from '../../src/vault/verify/verify.ts';
+import { createFolderVault } from '#local/folder/folder-vault.ts';
+import { getProtocol } from '#protocols/registry.ts';
+import { getCanonicalRecords, readHistory } from '#vault/chain/history.ts';
+import { verifyVault } from '#vault/verify/verify.ts';
 import { backUpChain } from '../support/chain/backup.ts';
 import { startClique } from '../support/chain/clique.ts';
 import { createTempFolder, describeWithGeth, sendTransactions, waitForBlock } from '../support/chain/geth.ts';

@@ -4,13 +4,13 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
-import type { NetworkPlan } from '../../src/core/restore/network-plan.ts';
-import type { RestorePlan } from '../../src/core/restore/plan.ts';
-import { buildPgBackRestRestoreSteps } from '../../src/core/restore/server-steps.ts';
-import type { ServerProcess } from '../../src/io/postgres/servers/process.ts';
-import type { ThrowawayPostgres } from '../../src/io/postgres/servers/server.ts';
-import { readArchiveRecoverableSpans } from '../../src/io/postgres/wal/archive.ts';
-import { createPgBackRestClient } from '../../src/io/postgres/wal/backrest.ts';
+import type { NetworkPlan } from '#core/restore/network-plan.ts';
+import type { RestorePlan } from '#core/restore/plan.ts';
+import { buildPgBackRestRestoreSteps } from '#core/restore/server-steps.ts';
+import type { ServerProcess } from '#io/postgres/servers/process.ts';
+import type { ThrowawayPostgres } from '#io/postgres/servers/server.ts';
+import { readArchiveRecoverableSpans } from '#io/postgres/wal/archive.ts';
+import { createPgBackRestClient } from '#io/postgres/wal/backrest.ts';
 import { runCli } from '../support/cli/cli.ts';
 import {
   type BackrestRepository,

@@ -1,9 +1,9 @@
 import { mkdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, expect, test } from '@jest/globals';
-import { generateAgeIdentity } from '../../src/io/crypto/age.ts';
-import { findPgCtl } from '../../src/io/postgres/wal/data-folder.ts';
-import { generateSigningKeyFile } from '../../src/local/keys/key-file-signer.ts';
+import { generateAgeIdentity } from '#io/crypto/age.ts';
+import { findPgCtl } from '#io/postgres/wal/data-folder.ts';
+import { generateSigningKeyFile } from '#local/keys/key-file-signer.ts';
 import { createTempFolder } from '../support/chain/geth.ts';
 import { runCli } from '../support/cli/cli.ts';
 import { startDebianServer } from '../support/postgres/debian-server.ts';

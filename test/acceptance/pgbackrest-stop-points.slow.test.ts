@@ -1,8 +1,8 @@
 import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
-import { formatLsn } from '../../src/core/restore/lsn.ts';
-import { NetworkPlan } from '../../src/core/restore/network-plan.ts';
+import { formatLsn } from '#core/restore/lsn.ts';
+import { NetworkPlan } from '#core/restore/network-plan.ts';
 import { hasBackrest } from '../support/postgres/pgbackrest.ts';
 import { type WrittenLog, writeLog } from '../support/postgres/turbulent-log.ts';
 import {

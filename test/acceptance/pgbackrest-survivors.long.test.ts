@@ -2,7 +2,7 @@ import { existsSync } from 'node:fs';
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, expect, test } from '@jest/globals';
-import { generateSigningKeyFile } from '../../src/local/keys/key-file-signer.ts';
+import { generateSigningKeyFile } from '#local/keys/key-file-signer.ts';
 import { createTempFolder } from '../support/chain/geth.ts';
 import { runCli } from '../support/cli/cli.ts';
 import { startDebianServer } from '../support/postgres/debian-server.ts';

@@ -1,6 +1,6 @@
 import { describe, expect, test } from '@jest/globals';
-import { formatIsoSeconds } from '../../src/core/names.ts';
-import { buildPgBackRestRestoreSteps } from '../../src/core/restore/server-steps.ts';
+import { formatIsoSeconds } from '#core/names.ts';
+import { buildPgBackRestRestoreSteps } from '#core/restore/server-steps.ts';
 import { hasBackrest } from '../support/postgres/pgbackrest.ts';
 import { canPgBackRestArchive, FAKETIME, startTurbulentServer } from '../support/postgres/turbulent-server.ts';
 import { describeWithPostgres } from '../support/postgres.ts';

@@ -1,14 +1,14 @@
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import type { Client } from 'pg';
-import { ComponentName, Fence, NetworkName, Slot } from '../../src/core/names.ts';
-import type { Artifact } from '../../src/core/sets/receipts.ts';
-import { captureDatabase } from '../../src/features/backup/capture/database-capture.ts';
-import { noEncryption } from '../../src/io/crypto/no-encryption.ts';
-import { summarizeDump } from '../../src/io/postgres/dumps/reader.ts';
-import type { ThrowawayPostgres } from '../../src/io/postgres/servers/server.ts';
-import { tessera } from '../../src/protocols/tessera/tessera.ts';
-import { getAttemptPrefix, getChainFileKey } from '../../src/vault/layout/layout.ts';
-import { openDecodedArtifactStream } from '../../src/vault/transfer/artifact.ts';
+import { ComponentName, Fence, NetworkName, Slot } from '#core/names.ts';
+import type { Artifact } from '#core/sets/receipts.ts';
+import { captureDatabase } from '#features/backup/capture/database-capture.ts';
+import { noEncryption } from '#io/crypto/no-encryption.ts';
+import { summarizeDump } from '#io/postgres/dumps/reader.ts';
+import type { ThrowawayPostgres } from '#io/postgres/servers/server.ts';
+import { tessera } from '#protocols/tessera/tessera.ts';
+import { getAttemptPrefix, getChainFileKey } from '#vault/layout/layout.ts';
+import { openDecodedArtifactStream } from '#vault/transfer/artifact.ts';
 import { MemoryVault } from '../fakes/memory-vault.ts';
 import { collect } from '../support/bytes.ts';
 import {

@@ -3,7 +3,7 @@ import { cpSync, existsSync, globSync, mkdtempSync, readFileSync, rmSync, symlin
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
-import { buildWheel, PYTHON_TOOLS } from '../../scripts/build-wheel.ts';
+import { buildWheel, PYTHON_TOOLS } from '#scripts/build-wheel.ts';
 
 const ROOT = join(import.meta.dirname, '../..');
 const readJson = (...path: string[]) => JSON.parse(readFileSync(join(...path), 'utf8'));

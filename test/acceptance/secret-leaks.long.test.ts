@@ -2,9 +2,9 @@ import { mkdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
-import { TOKEN_HEADER } from '../../src/cli/demo/network/oauth-server.ts';
-import { createDemoParticipant } from '../../src/cli/demo/network/participant.ts';
-import { createAgeDecryption } from '../../src/io/crypto/age.ts';
+import { TOKEN_HEADER } from '#cli/demo/network/oauth-server.ts';
+import { createDemoParticipant } from '#cli/demo/network/participant.ts';
+import { createAgeDecryption } from '#io/crypto/age.ts';
 import { runCli } from '../support/cli/cli.ts';
 import {
   type CliFixture,

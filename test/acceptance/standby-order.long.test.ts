@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, expect, jest, test } from '@jest/globals';
-import * as rules from '../../src/core/replication/dump-standby.ts';
+import * as rules from '#core/replication/dump-standby.ts';
 import type { StandbyServer } from '../support/postgres/standby.ts';
 import { createStandbySite, type StandbySite, toPlainUrl } from '../support/postgres/standby-site.ts';
 import { describeWithPostgres } from '../support/postgres.ts';
@@ -12,7 +12,7 @@ const LONGEST_LAG_MS = 2000;
 let hasBarrier = true;
 const judgeStandby: typeof rules.judgeStandby = (standby, barrier, primary) =>
   hasBarrier ? rules.judgeStandby(standby, barrier, primary) : { kind: 'ready' };
-jest.unstable_mockModule('../../src/core/replication/dump-standby.ts', () => ({ ...rules, judgeStandby }));
+jest.unstable_mockModule('#core/replication/dump-standby.ts', () => ({ ...rules, judgeStandby }));
 const { runCli } = await import('../support/cli/cli.ts');
 
 describeWithPostgres('backups from standbys with random lag, under causal load', () => {

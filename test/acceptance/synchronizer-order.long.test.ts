@@ -1,9 +1,9 @@
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
-import { createAgeEncryption, generateAgeIdentity } from '../../src/io/crypto/age.ts';
-import { canton } from '../../src/protocols/canton/canton.ts';
-import type { Protocol } from '../../src/protocols/protocol.ts';
-import { getProtocol } from '../../src/protocols/registry.ts';
-import { verifyVault } from '../../src/vault/verify/verify.ts';
+import { createAgeEncryption, generateAgeIdentity } from '#io/crypto/age.ts';
+import { canton } from '#protocols/canton/canton.ts';
+import type { Protocol } from '#protocols/protocol.ts';
+import { getProtocol } from '#protocols/registry.ts';
+import { verifyVault } from '#vault/verify/verify.ts';
 import { MemoryVault } from '../fakes/memory-vault.ts';
 import { describeWithPostgres } from '../support/postgres.ts';
 import { startToySynchronizer, type ToySynchronizer } from '../support/restore/toy-synchronizer.ts';

@@ -1,7 +1,7 @@
 import { cp, readFile, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
-import { generateSigningKeyFile } from '../../src/local/keys/key-file-signer.ts';
+import { generateSigningKeyFile } from '#local/keys/key-file-signer.ts';
 import { runCli } from '../support/cli/cli.ts';
 import { type CliFixture, startCliFixture } from '../support/cli/fixture.ts';
 import { listFilesRecursively } from '../support/cli/vault-state.ts';

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { expect, test } from '@jest/globals';
 import * as z from 'zod';
-import { listMissingPrograms } from '../../bench/support/requirements.ts';
+import { listMissingPrograms } from '#bench/support/requirements.ts';
 
 const RUN = join(import.meta.dirname, '../../bench/run.ts');
 

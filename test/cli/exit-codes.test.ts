@@ -1,7 +1,7 @@
 import { describe, expect, test } from '@jest/globals';
-import { EXIT_CODES, getExitCode, pickWorstExitCode } from '../../src/cli/exit-codes.ts';
-import { type ErrorKind, LedgerholdError } from '../../src/core/errors.ts';
-import { Interrupted } from '../../src/features/shared/errors/interrupted.ts';
+import { EXIT_CODES, getExitCode, pickWorstExitCode } from '#cli/exit-codes.ts';
+import { type ErrorKind, LedgerholdError } from '#core/errors.ts';
+import { Interrupted } from '#features/shared/errors/interrupted.ts';
 
 class Kinded extends LedgerholdError {
   override readonly name = 'Kinded';

@@ -2,7 +2,7 @@ import { chmodSync, chownSync, mkdirSync, mkdtempSync, readdirSync, rmSync } fro
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
-import { createPrivateCacheFolder, findQuickCommand } from '../../src/cli/fast-start.ts';
+import { createPrivateCacheFolder, findQuickCommand } from '#cli/fast-start.ts';
 
 test.each([
   ['list --json', 'list'],

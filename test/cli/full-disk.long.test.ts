@@ -3,7 +3,7 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'n
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
-import { generateSigningKeyFile } from '../../src/local/keys/key-file-signer.ts';
+import { generateSigningKeyFile } from '#local/keys/key-file-signer.ts';
 
 const CLI = join(import.meta.dirname, '../../dist/ledgerhold.js');
 const CONFIG = `network: lab

@@ -2,11 +2,11 @@ import { execFileSync, spawnSync } from 'node:child_process';
 import { tmpdir } from 'node:os';
 import { describe, expect, test } from '@jest/globals';
 import type { Command } from 'commander';
-import { createBaseContext } from '../../src/cli/base-context.ts';
-import type { CliContext } from '../../src/cli/command.ts';
-import { EXAMPLES } from '../../src/cli/help/examples.ts';
-import { getCommandPath } from '../../src/cli/help/help.ts';
-import { createProgram, loadCommand } from '../../src/cli/program.ts';
+import { createBaseContext } from '#cli/base-context.ts';
+import type { CliContext } from '#cli/command.ts';
+import { EXAMPLES } from '#cli/help/examples.ts';
+import { getCommandPath } from '#cli/help/help.ts';
+import { createProgram, loadCommand } from '#cli/program.ts';
 import { runCli } from '../support/cli/cli.ts';
 
 const cwd = tmpdir();

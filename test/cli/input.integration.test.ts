@@ -3,8 +3,8 @@ import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, truncateSync, w
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
-import { MAX_DAMAGED_TAR_FILES } from '../../src/core/parsing/input-limits.ts';
-import { computeKeyFingerprint } from '../../src/io/crypto/signatures.ts';
+import { MAX_DAMAGED_TAR_FILES } from '#core/parsing/input-limits.ts';
+import { computeKeyFingerprint } from '#io/crypto/signatures.ts';
 import { writeTar } from '../support/chain/tar.ts';
 import { runCli } from '../support/cli/cli.ts';
 import { getTimeAfterReleases, unpackRelease } from '../support/released.ts';

@@ -2,7 +2,7 @@ import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
-import { parseConfig } from '../../src/config/parse.ts';
+import { parseConfig } from '#config/parse.ts';
 import { runCli } from '../support/cli/cli.ts';
 import { serve } from '../support/loopback.ts';
 

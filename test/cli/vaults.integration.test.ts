@@ -2,10 +2,10 @@ import { mkdir, mkdtemp, readdir, rename, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { describe, expect, test } from '@jest/globals';
-import { VaultUnavailable } from '../../src/core/vault.ts';
-import { UsageError } from '../../src/features/shared/usage-error.ts';
-import { openWritableVault, parseVaultLocation } from '../../src/features/shared/vaults.ts';
-import { FORMAT_KEY } from '../../src/vault/layout/layout.ts';
+import { VaultUnavailable } from '#core/vault.ts';
+import { UsageError } from '#features/shared/usage-error.ts';
+import { openWritableVault, parseVaultLocation } from '#features/shared/vaults.ts';
+import { FORMAT_KEY } from '#vault/layout/layout.ts';
 import { captureRejection } from '../support/errors.ts';
 import { describeWithMount, withSmallDisk } from '../support/small-disk.ts';
 

@@ -1,6 +1,6 @@
 import { expect, test } from '@jest/globals';
-import { parseConfigForCdkDeploy } from '../../src/config/for-deployment.ts';
-import { type ConfigInvalid, parseConfig } from '../../src/config/parse.ts';
+import { parseConfigForCdkDeploy } from '#config/for-deployment.ts';
+import { type ConfigInvalid, parseConfig } from '#config/parse.ts';
 
 const NODE = 'nodes: [{ name: p-1, protocol: canton, components: { participant: { rds: a }, mediator: { rds: b } } }]';
 

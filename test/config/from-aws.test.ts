@@ -1,6 +1,6 @@
 import { describe, expect, test } from '@jest/globals';
-import { runsOnAws } from '../../src/config/from-aws.ts';
-import { parseConfig } from '../../src/config/parse.ts';
+import { runsOnAws } from '#config/from-aws.ts';
+import { parseConfig } from '#config/parse.ts';
 
 const SECRET = '{ secretsManager: "arn:aws:secretsmanager:eu-central-1:111111111111:secret:x" }';
 

@@ -1,8 +1,8 @@
 import { readFileSync } from 'node:fs';
 import { describe, expect, test } from '@jest/globals';
-import { findAwsProblems } from '../../src/config/aws/problems.ts';
-import { ConfigInvalid, parseConfig } from '../../src/config/parse.ts';
-import type { ConfigProblem } from '../../src/config/yaml/source-map.ts';
+import { findAwsProblems } from '#config/aws/problems.ts';
+import { ConfigInvalid, parseConfig } from '#config/parse.ts';
+import type { ConfigProblem } from '#config/yaml/source-map.ts';
 
 const example = (name: string) =>
   readFileSync(new URL(`../../examples/${name}/ledgerhold.yaml`, import.meta.url), 'utf8');

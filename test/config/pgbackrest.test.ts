@@ -1,5 +1,5 @@
 import { expect, test } from '@jest/globals';
-import { parseConfig } from '../../src/config/parse.ts';
+import { parseConfig } from '#config/parse.ts';
 
 const formatDatabase = (name: string, via: string, stanza: string) =>
   `{ postgres: { url: { env: ${name} }, via: ssh ${via}, pgbackrest: { stanza: ${stanza}, data: /data, backup: true } } }`;

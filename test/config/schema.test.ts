@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { describe, expect, test } from '@jest/globals';
-import { buildJsonSchema } from '../../src/config/json-schema.ts';
+import { buildJsonSchema } from '#config/json-schema.ts';
 
 describe('the JSON Schema', () => {
   test('the committed JSON Schema of the config is up to date (npm run generate)', () => {

@@ -1,5 +1,5 @@
 import { describe, expect, test } from '@jest/globals';
-import { omitSecretVariables, readSecret, SecretMissing, type SecretSources } from '../../src/config/secrets.ts';
+import { omitSecretVariables, readSecret, SecretMissing, type SecretSources } from '#config/secrets.ts';
 
 const sources = (over: Partial<SecretSources> = {}): SecretSources => ({
   env: { SET: 'from the environment', EMPTY: '' },

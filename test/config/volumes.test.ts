@@ -1,5 +1,5 @@
 import { expect, test } from '@jest/globals';
-import { parseConfig } from '../../src/config/parse.ts';
+import { parseConfig } from '#config/parse.ts';
 
 const parsed = (protocol: string, more = '') =>
   parseConfig(

@@ -1,6 +1,6 @@
 import { expect, test } from '@jest/globals';
-import type { Recovery } from '../../src/core/checks/findings.ts';
-import type { LedgerholdError } from '../../src/core/errors.ts';
+import type { Recovery } from '#core/checks/findings.ts';
+import type { LedgerholdError } from '#core/errors.ts';
 
 /** Causes a fault, and resolves to what undoes it. */
 export type Sabotage = () => Promise<() => Promise<unknown>>;

@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
-import { HistoryDamaged } from '../../src/core/chain/chain.ts';
-import { type Deliverable, type Destination, MemberRefused, type Stored } from '../../src/core/members/delivery.ts';
-import { sha256 } from '../../src/io/crypto/digest.ts';
+import { HistoryDamaged } from '#core/chain/chain.ts';
+import { type Deliverable, type Destination, MemberRefused, type Stored } from '#core/members/delivery.ts';
+import { sha256 } from '#io/crypto/digest.ts';
 import { generateNoise, splitIntoChunks } from '../support/bytes.ts';
 
 export interface DestinationUnderTest {

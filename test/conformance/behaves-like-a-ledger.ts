@@ -1,6 +1,6 @@
 import { describe, expect, test } from '@jest/globals';
-import type { SetLedger } from '../../src/protocols/contracts/ledger.ts';
-import type { SetNode } from '../../src/protocols/schema/node-schema.ts';
+import type { SetLedger } from '#protocols/contracts/ledger.ts';
+import type { SetNode } from '#protocols/schema/node-schema.ts';
 
 /** Tests what the config and the CLI require of a set-based ledger. `sample` is an entry of the config's `nodes`. */
 export function behavesLikeALedger(ledger: SetLedger, sample: object): void {

@@ -1,8 +1,8 @@
 import { describe, expect, test } from '@jest/globals';
 import * as fc from 'fast-check';
-import type { FactAnswer, FactRow, Facts } from '../../src/core/sets/facts.ts';
-import { sortIntoWaves } from '../../src/core/sets/waves.ts';
-import type { Protocol } from '../../src/protocols/protocol.ts';
+import type { FactAnswer, FactRow, Facts } from '#core/sets/facts.ts';
+import { sortIntoWaves } from '#core/sets/waves.ts';
+import type { Protocol } from '#protocols/protocol.ts';
 
 /**
  * Tests the `Protocol` contract. `samples` holds the facts of a healthy database for each role that has one.

@@ -1,14 +1,7 @@
 import { createHash } from 'node:crypto';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
-import {
-  KeyTaken,
-  NoSuchKey,
-  ObjectTooLarge,
-  type StoredObject,
-  type Vault,
-  type VaultJanitor,
-} from '../../src/core/vault.ts';
-import { InvalidKey } from '../../src/vault/layout/keys.ts';
+import { KeyTaken, NoSuchKey, ObjectTooLarge, type StoredObject, type Vault, type VaultJanitor } from '#core/vault.ts';
+import { InvalidKey } from '#vault/layout/keys.ts';
 import { generateNoise, splitIntoChunks } from '../support/bytes.ts';
 
 export interface VaultUnderTest {

@@ -1,5 +1,5 @@
 import { describe, expect, test } from '@jest/globals';
-import { serializeCanonicalJson, toCanonicalBytes } from '../../src/core/canonical.ts';
+import { serializeCanonicalJson, toCanonicalBytes } from '#core/canonical.ts';
 
 describe('toCanonicalBytes', () => {
   test('canonical JSON sorts keys and leaves no white space', () => {

@@ -1,5 +1,5 @@
 import { describe, expect, test } from '@jest/globals';
-import { defineError, LedgerholdError, readOrElse, runBestEffort, tryRead } from '../../src/core/errors.ts';
+import { defineError, LedgerholdError, readOrElse, runBestEffort, tryRead } from '#core/errors.ts';
 
 const Plain = defineError('Plain', 'usage');
 const OfDisk = defineError('OfDisk', 'external', (disk: string, options?: ErrorOptions) => [

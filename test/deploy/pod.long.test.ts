@@ -2,7 +2,7 @@ import { mkdtemp, readdir, rm, stat } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
-import { reserveFreePorts } from '../../src/io/process/supervised-program.ts';
+import { reserveFreePorts } from '#io/process/supervised-program.ts';
 import { type CliFixture, readText, startCliFixture, waitForResult } from '../support/cli/fixture.ts';
 import { findResource, renderChart } from '../support/deploy/chart.ts';
 import { type Cluster, startPod, stopPod } from '../support/deploy/container.ts';

@@ -3,13 +3,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import { stringify } from 'yaml';
-import type { createDashboard } from '../../scripts/monitoring/dashboard.ts';
-import { listRules } from '../../scripts/monitoring/rules.ts';
-import {
-  reserveFreePorts,
-  type SupervisedProgram,
-  startSupervisedProgram,
-} from '../../src/io/process/supervised-program.ts';
+import { reserveFreePorts, type SupervisedProgram, startSupervisedProgram } from '#io/process/supervised-program.ts';
+import type { createDashboard } from '#scripts/monitoring/dashboard.ts';
+import { listRules } from '#scripts/monitoring/rules.ts';
 import { type CliFixture, PROGRAM, startCliFixture } from '../support/cli/fixture.ts';
 import { describeWithPrograms } from '../support/deploy/describe.ts';
 import { ROOT, runProgram } from '../support/deploy/tools.ts';

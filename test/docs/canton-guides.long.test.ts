@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
-import { startValidatorEndpoint } from '../../src/cli/demo/network/validator-endpoint.ts';
+import { startValidatorEndpoint } from '#cli/demo/network/validator-endpoint.ts';
 import { type Guide, readCodeBlocks, startGuide } from '../support/guide.ts';
 import { describeWithPostgres } from '../support/postgres.ts';
 import { startToySynchronizer, type ToySynchronizer } from '../support/restore/toy-synchronizer.ts';

@@ -2,9 +2,9 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { runSimulation } from '@cloud-copilot/iam-simulate';
 import { describe, expect, test } from '@jest/globals';
-import { getKeyOutsidePrefix } from '../../src/aws/members/check.ts';
-import { buildDeliveryRoleArn } from '../../src/core/members/policy.ts';
-import { getMemberPrefix } from '../../src/core/names.ts';
+import { getKeyOutsidePrefix } from '#aws/members/check.ts';
+import { buildDeliveryRoleArn } from '#core/members/policy.ts';
+import { getMemberPrefix } from '#core/names.ts';
 
 const page = readFileSync(join(import.meta.dirname, '../../docs/deliver.md'), 'utf8');
 const policyCalled = (name: string) =>

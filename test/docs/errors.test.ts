@@ -1,9 +1,9 @@
 import { globSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from '@jest/globals';
-import { ERROR_KINDS_FILE, listErrorKinds, renderErrorKinds } from '../../scripts/list-error-kinds.ts';
-import { getExitCode } from '../../src/cli/exit-codes.ts';
-import { type ErrorKind, LedgerholdError } from '../../src/core/errors.ts';
+import { getExitCode } from '#cli/exit-codes.ts';
+import { type ErrorKind, LedgerholdError } from '#core/errors.ts';
+import { ERROR_KINDS_FILE, listErrorKinds, renderErrorKinds } from '#scripts/list-error-kinds.ts';
 
 const ROOT = join(import.meta.dirname, '../..');
 

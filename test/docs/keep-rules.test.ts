@@ -1,6 +1,6 @@
 import { globSync, readFileSync } from 'node:fs';
 import { expect, test } from '@jest/globals';
-import { KEEP_RULES } from '../../src/core/decision/keep-rules.ts';
+import { KEEP_RULES } from '#core/decision/keep-rules.ts';
 
 const NAMES = Object.values(KEEP_RULES).flatMap((group) => Object.keys(group));
 

@@ -4,9 +4,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { expect, test } from '@jest/globals';
-import { buildNextEncryptedEntry } from '../../src/features/lightning/vault/log.ts';
-import { createAgeEncryption, generateAgeIdentity } from '../../src/io/crypto/age.ts';
-import { createKeyFileSigner, generateSigningKeyFile } from '../../src/local/keys/key-file-signer.ts';
+import { buildNextEncryptedEntry } from '#features/lightning/vault/log.ts';
+import { createAgeEncryption, generateAgeIdentity } from '#io/crypto/age.ts';
+import { createKeyFileSigner, generateSigningKeyFile } from '#local/keys/key-file-signer.ts';
 import { MemoryVault } from '../fakes/memory-vault.ts';
 
 test('Lightning database changes in the vault can be verified with openssl, as documented', async () => {

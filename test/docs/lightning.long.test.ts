@@ -14,8 +14,8 @@ import {
 import { delimiter, dirname, join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
-import { generateAgeIdentity } from '../../src/io/crypto/age.ts';
-import { deriveNodeId } from '../../src/protocols/lightning/secret.ts';
+import { generateAgeIdentity } from '#io/crypto/age.ts';
+import { deriveNodeId } from '#protocols/lightning/secret.ts';
 import { ModelNode } from '../fakes/lightning/node.ts';
 import { DISK_FOLDER, MEMORY_FOLDER, OtherDisk } from '../fakes/lightning/other-disk.ts';
 import { readCodeBlocks, startGuide } from '../support/guide.ts';

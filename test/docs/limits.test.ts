@@ -1,12 +1,12 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from '@jest/globals';
-import * as limits from '../../src/core/parsing/input-limits.ts';
-import { MAX_WINDOW_BYTES } from '../../src/io/compression/zstd-frames.ts';
-import { MAX_BLOCK_BYTES } from '../../src/protocols/ethereum/blocks/splitter.ts';
-import { MAX_ERA_BLOCKS } from '../../src/protocols/ethereum/files/accumulator.ts';
-import { MAX_BLOCK_RESPONSE_BYTES } from '../../src/protocols/ethereum/nodes/chain-http.ts';
-import { RPC_BODY_BYTES } from '../../src/protocols/ethereum/nodes/chain-node.ts';
+import * as limits from '#core/parsing/input-limits.ts';
+import { MAX_WINDOW_BYTES } from '#io/compression/zstd-frames.ts';
+import { MAX_BLOCK_BYTES } from '#protocols/ethereum/blocks/splitter.ts';
+import { MAX_ERA_BLOCKS } from '#protocols/ethereum/files/accumulator.ts';
+import { MAX_BLOCK_RESPONSE_BYTES } from '#protocols/ethereum/nodes/chain-http.ts';
+import { RPC_BODY_BYTES } from '#protocols/ethereum/nodes/chain-node.ts';
 
 const CONSTANTS = {
   ...limits,

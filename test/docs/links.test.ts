@@ -1,8 +1,8 @@
 import { existsSync, globSync, readdirSync, readFileSync } from 'node:fs';
 import { join, relative } from 'node:path';
 import { describe, expect, test } from '@jest/globals';
-import { listAnchors, listLinks, slugifyHeading } from '../../scripts/site/markdown.ts';
-import { buildSidebar } from '../../scripts/site/sidebar.ts';
+import { listAnchors, listLinks, slugifyHeading } from '#scripts/site/markdown.ts';
+import { buildSidebar } from '#scripts/site/sidebar.ts';
 
 const ROOT = join(import.meta.dirname, '../..');
 /** Alarms that earlier releases deployed name these pages. */

@@ -1,7 +1,7 @@
 import { globSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from '@jest/globals';
-import { EMPTIED } from '../../src/core/members/check-reports.ts';
+import { EMPTIED } from '#core/members/check-reports.ts';
 
 const ROOT = join(import.meta.dirname, '../..');
 /** Faults that the search below misses: an error's class name, and a constant in a file of its own. */

@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from '@jest/globals';
-import { buildMemberBucketPolicy, buildMemberKeyStatement } from '../../src/core/members/policy.ts';
+import { buildMemberBucketPolicy, buildMemberKeyStatement } from '#core/members/policy.ts';
 
 const page = readFileSync(join(import.meta.dirname, '../../spec/consortium.md'), 'utf8');
 const access = { network: 'acme', member: 'bank-a', operatorAccount: '111111111111', bucket: 'b' };

@@ -4,8 +4,8 @@ import { appendFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
-import { parseConnection } from '../../src/io/postgres/connection.ts';
-import { requireToolFolder } from '../../src/io/postgres/tool-folder.ts';
+import { parseConnection } from '#io/postgres/connection.ts';
+import { requireToolFolder } from '#io/postgres/tool-folder.ts';
 import { type CliFixture, PROGRAM, startCliFixture } from '../support/cli/fixture.ts';
 import { describeWithPostgres } from '../support/postgres.ts';
 

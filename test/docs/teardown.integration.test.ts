@@ -2,7 +2,7 @@ import { spawnSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from '@jest/globals';
-import { ROOT } from '../../scripts/emulator/emulator.ts';
+import { ROOT } from '#scripts/emulator/emulator.ts';
 
 const page = readFileSync(join(ROOT, 'docs/stack-changes.md'), 'utf8');
 const [, section = ''] = /^## If you remove Ledgerhold\n(.*?)^## /ms.exec(page) ?? [];

@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from '@jest/globals';
-import { protocols } from '../../src/protocols/registry.ts';
+import { protocols } from '#protocols/registry.ts';
 
 const PAGE = readFileSync(join(import.meta.dirname, '../../spec/formats/vault-v1.md'), 'utf8');
 const rows = PAGE.split('\n').filter((line) => line.startsWith('| `'));

@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs';
 import { cp, glob, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, beforeEach, expect, test } from '@jest/globals';
-import { DAY_MS } from '../../src/core/time/day.ts';
+import { DAY_MS } from '#core/time/day.ts';
 import { runCli } from '../support/cli/cli.ts';
 import { type CliFixture, startCliFixture } from '../support/cli/fixture.ts';
 import { describeWithPostgres } from '../support/postgres.ts';

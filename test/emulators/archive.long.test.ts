@@ -1,8 +1,8 @@
 import { CreateDBInstanceCommand, DescribeDBInstancesCommand, RDSClient } from '@aws-sdk/client-rds';
 import { GetSecretValueCommand, SecretsManagerClient } from '@aws-sdk/client-secrets-manager';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
-import { assertNothingDenied } from '../../scripts/demo-aws/check-permissions.ts';
-import { findPostgres } from '../../scripts/emulator/rds.ts';
+import { assertNothingDenied } from '#scripts/demo-aws/check-permissions.ts';
+import { findPostgres } from '#scripts/emulator/rds.ts';
 import { describeWithEmulator } from '../support/emulators/emulator.ts';
 import { ExampleApp } from '../support/emulators/example-app.ts';
 import { type Ministack, startMinistack } from '../support/emulators/ministack.ts';

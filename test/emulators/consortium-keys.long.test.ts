@@ -7,7 +7,7 @@ import {
   SecretsManagerClient,
 } from '@aws-sdk/client-secrets-manager';
 import { expect, test } from '@jest/globals';
-import { generateAgeIdentity } from '../../src/io/crypto/age.ts';
+import { generateAgeIdentity } from '#io/crypto/age.ts';
 import { resumeClique, startClique } from '../support/chain/clique.ts';
 import { describeWithGeth, type GethNode, waitForBlock } from '../support/chain/geth.ts';
 import { ACCOUNTS_SHIM, deployOperator } from '../support/emulators/consortium.ts';

@@ -18,13 +18,13 @@ import {
   S3Client,
 } from '@aws-sdk/client-s3';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
-import { createS3Vault } from '../../src/aws/s3/vault.ts';
+import { createS3Vault } from '#aws/s3/vault.ts';
 import {
   getDeliveryDispatchMachineName,
   getDrillTaskMachineName,
   getMemberDeliveryMachineName,
-} from '../../src/core/aws/deployed-names.ts';
-import { sha256 } from '../../src/io/crypto/digest.ts';
+} from '#core/aws/deployed-names.ts';
+import { sha256 } from '#io/crypto/digest.ts';
 import { type EthereumNode, startFakeEthereumNode } from '../fakes/chain/ethereum-node.ts';
 import { startClique } from '../support/chain/clique.ts';
 import { describeWithGeth, type GethNode, runGeth, waitForBlock } from '../support/chain/geth.ts';

@@ -31,14 +31,14 @@ import {
   S3Client,
 } from '@aws-sdk/client-s3';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
-import { TRIAL_NETWORK, TRIAL_STACK } from '../../lib/trial/names.ts';
-import { findKeptDemo } from '../../scripts/demo-aws/kept.ts';
-import { saveLogs } from '../../scripts/demo-aws/logs.ts';
-import type { Deployment } from '../../scripts/demo-aws/pipeline.ts';
-import { createDatabase } from '../../scripts/emulator/rds.ts';
-import { listSchedules } from '../../scripts/emulator/scheduler.ts';
-import { getSnapshotPrefix } from '../../src/core/aws/deployed-names.ts';
-import { DRILL_TAG } from '../../src/core/drills/copies.ts';
+import { getSnapshotPrefix } from '#core/aws/deployed-names.ts';
+import { DRILL_TAG } from '#core/drills/copies.ts';
+import { TRIAL_NETWORK, TRIAL_STACK } from '#lib/trial/names.ts';
+import { findKeptDemo } from '#scripts/demo-aws/kept.ts';
+import { saveLogs } from '#scripts/demo-aws/logs.ts';
+import type { Deployment } from '#scripts/demo-aws/pipeline.ts';
+import { createDatabase } from '#scripts/emulator/rds.ts';
+import { listSchedules } from '#scripts/emulator/scheduler.ts';
 import { watchStack } from '../support/alarms/watched-network.ts';
 import { PROGRAM, type ProgramResult, waitForResult } from '../support/cli/fixture.ts';
 import { findAccessibilityViolations, openConsolePage } from '../support/console/browser.ts';

@@ -1,8 +1,8 @@
 import { DeleteVpcEndpointsCommand, DescribeVpcEndpointsCommand, EC2Client } from '@aws-sdk/client-ec2';
 import { LambdaClient, paginateListFunctions } from '@aws-sdk/client-lambda';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
-import { assertNothingDenied, runWatchdog } from '../../scripts/demo-aws/check-permissions.ts';
-import { findPostgres } from '../../scripts/emulator/rds.ts';
+import { assertNothingDenied, runWatchdog } from '#scripts/demo-aws/check-permissions.ts';
+import { findPostgres } from '#scripts/emulator/rds.ts';
 import { describeWithEmulator } from '../support/emulators/emulator.ts';
 import { ExampleApp } from '../support/emulators/example-app.ts';
 import { type Ministack, startMinistack } from '../support/emulators/ministack.ts';

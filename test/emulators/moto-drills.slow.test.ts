@@ -7,11 +7,11 @@ import {
   RDSClient,
 } from '@aws-sdk/client-rds';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
-import { createDrillJanitor } from '../../src/aws/drills/janitor.ts';
-import { createSnapshotRestorer } from '../../src/aws/snapshots/restores.ts';
-import { buildDrillTags, buildIsolatedRestoreTarget } from '../../src/core/drills/copies.ts';
-import { getNextRdsRestoreStep, type RdsTarget } from '../../src/core/restore/rds.ts';
-import { sha256 } from '../../src/io/crypto/digest.ts';
+import { createDrillJanitor } from '#aws/drills/janitor.ts';
+import { createSnapshotRestorer } from '#aws/snapshots/restores.ts';
+import { buildDrillTags, buildIsolatedRestoreTarget } from '#core/drills/copies.ts';
+import { getNextRdsRestoreStep, type RdsTarget } from '#core/restore/rds.ts';
+import { sha256 } from '#io/crypto/digest.ts';
 import { MemoryVault } from '../fakes/memory-vault.ts';
 import { describeWithEmulator } from '../support/emulators/emulator.ts';
 import { type Moto, startMoto } from '../support/emulators/moto.ts';

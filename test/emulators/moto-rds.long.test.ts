@@ -6,10 +6,10 @@ import {
   RDSClient,
 } from '@aws-sdk/client-rds';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
-import { createRestoreWindowReader } from '../../src/aws/snapshots/logs.ts';
-import { createSnapshotRestorer } from '../../src/aws/snapshots/restores.ts';
-import { formatIsoSeconds, Instant } from '../../src/core/names.ts';
-import { matchesSnapshotReferenceTags } from '../../src/core/restore/rds.ts';
+import { createRestoreWindowReader } from '#aws/snapshots/logs.ts';
+import { createSnapshotRestorer } from '#aws/snapshots/restores.ts';
+import { formatIsoSeconds, Instant } from '#core/names.ts';
+import { matchesSnapshotReferenceTags } from '#core/restore/rds.ts';
 import { MemoryVault } from '../fakes/memory-vault.ts';
 import { describeWithEmulator } from '../support/emulators/emulator.ts';
 import { type Moto, startMoto } from '../support/emulators/moto.ts';

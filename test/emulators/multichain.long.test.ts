@@ -10,9 +10,9 @@ import {
 } from '@aws-sdk/client-secrets-manager';
 import { SFNClient } from '@aws-sdk/client-sfn';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
-import { getBackupMachineName } from '../../src/core/aws/deployed-names.ts';
-import { buildStateMachineArn } from '../../src/core/aws/executions.ts';
-import { RunRequest } from '../../src/core/sets/run.ts';
+import { getBackupMachineName } from '#core/aws/deployed-names.ts';
+import { buildStateMachineArn } from '#core/aws/executions.ts';
+import { RunRequest } from '#core/sets/run.ts';
 import { makeNetwork } from '../fakes/multichain/network.ts';
 import { type MockMultiChainNode, startNode } from '../fakes/multichain/node.ts';
 import { PROGRAM, type ProgramResult, waitForResult } from '../support/cli/fixture.ts';

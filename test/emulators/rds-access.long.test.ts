@@ -1,8 +1,8 @@
 import { CreateAccessKeyCommand, CreateUserCommand, IAMClient, PutUserPolicyCommand } from '@aws-sdk/client-iam';
 import * as rds from '@aws-sdk/client-rds';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
-import { ACCOUNT, REGION } from '../../scripts/emulator/ministack.ts';
-import { createDatabase } from '../../scripts/emulator/rds.ts';
+import { ACCOUNT, REGION } from '#scripts/emulator/ministack.ts';
+import { createDatabase } from '#scripts/emulator/rds.ts';
 import { describeWithEmulator } from '../support/emulators/emulator.ts';
 import { type Ministack, startMinistack } from '../support/emulators/ministack.ts';
 

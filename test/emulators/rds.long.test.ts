@@ -1,9 +1,9 @@
 import { randomUUID } from 'node:crypto';
 import * as rds from '@aws-sdk/client-rds';
 import { afterAll, afterEach, beforeAll, expect, test } from '@jest/globals';
-import { connectInsideVpc, findPostgres, setRdsTiming } from '../../scripts/emulator/rds.ts';
-import { fetchInstance } from '../../src/aws/snapshots/describe.ts';
-import { runProgram } from '../../src/io/process/program.ts';
+import { fetchInstance } from '#aws/snapshots/describe.ts';
+import { runProgram } from '#io/process/program.ts';
+import { connectInsideVpc, findPostgres, setRdsTiming } from '#scripts/emulator/rds.ts';
 import { describeWithEmulator } from '../support/emulators/emulator.ts';
 import { type Ministack, startMinistack } from '../support/emulators/ministack.ts';
 import { describeWithPostgres } from '../support/postgres.ts';

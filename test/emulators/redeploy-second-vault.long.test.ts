@@ -1,6 +1,6 @@
 import { GetBucketPolicyCommand, GetObjectCommand, PutObjectCommand, S3Client } from '@aws-sdk/client-s3';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
-import { getSecondVaultKeyAlias } from '../../src/core/aws/deployed-names.ts';
+import { getSecondVaultKeyAlias } from '#core/aws/deployed-names.ts';
 import { bootstrapAccount, createCdkApp, type DeployedApp } from '../support/emulators/deployed-app.ts';
 import { describeWithEmulator } from '../support/emulators/emulator.ts';
 import { ACCOUNT, type Ministack, REGION, startMinistack } from '../support/emulators/ministack.ts';

@@ -1,7 +1,7 @@
 import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
-import { getKeyAlias } from '../../src/core/aws/deployed-names.ts';
+import { getKeyAlias } from '#core/aws/deployed-names.ts';
 import { type DeployedMembers, deployMembers } from '../support/emulators/deployed-members.ts';
 import { describeWithEmulator } from '../support/emulators/emulator.ts';
 import { encryptBucket, removeStacks, runLedgerhold } from '../support/emulators/operator.ts';

@@ -2,7 +2,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { CancelKeyDeletionCommand, EnableKeyCommand, ScheduleKeyDeletionCommand } from '@aws-sdk/client-kms';
 import { CreateDBSnapshotCommand, DeleteDBSnapshotCommand, DescribeDBSnapshotsCommand } from '@aws-sdk/client-rds';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
-import { findNewestSetSeq, readManifest } from '../../src/vault/logs/manifests.ts';
+import { findNewestSetSeq, readManifest } from '#vault/logs/manifests.ts';
 import { type RunbookReader, runLookSection, runShellCommand } from '../support/alarms/runbook.ts';
 import { createAwsCli, createWatchedNetwork, type WatchedNetwork } from '../support/alarms/watched-network.ts';
 import {

@@ -4,9 +4,9 @@ import { CloudFormationClient, ListStacksCommand } from '@aws-sdk/client-cloudfo
 import { CreateDBSnapshotCommand, DescribeDBSnapshotsCommand, RDSClient } from '@aws-sdk/client-rds';
 import { ListBucketsCommand } from '@aws-sdk/client-s3';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
-import { createDatabase } from '../../scripts/emulator/rds.ts';
-import { createS3Client } from '../../src/aws/s3/client.ts';
-import { getSnapshotPrefix } from '../../src/core/aws/deployed-names.ts';
+import { createS3Client } from '#aws/s3/client.ts';
+import { getSnapshotPrefix } from '#core/aws/deployed-names.ts';
+import { createDatabase } from '#scripts/emulator/rds.ts';
 import { BIN, describeWithEmulator } from '../support/emulators/emulator.ts';
 import { ACCOUNT, type Ministack, REGION, startMinistack } from '../support/emulators/ministack.ts';
 

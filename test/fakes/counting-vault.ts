@@ -1,4 +1,4 @@
-import type { ByteRange, StoredObject } from '../../src/core/vault.ts';
+import type { ByteRange, StoredObject } from '#core/vault.ts';
 import { MemoryVault } from './memory-vault.ts';
 
 export const KEYS_PER_PAGE = 1000;

@@ -1,5 +1,5 @@
-import type { ByteRange, StoredObject, Vault } from '../../src/core/vault.ts';
-import { VaultUnavailable } from '../../src/core/vault.ts';
+import type { ByteRange, StoredObject, Vault } from '#core/vault.ts';
+import { VaultUnavailable } from '#core/vault.ts';
 import type { MemoryVault } from './memory-vault.ts';
 
 /** A failure injected at the n-th vault call of a process. */

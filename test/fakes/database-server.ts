@@ -1,5 +1,5 @@
 import { randomUUID } from 'node:crypto';
-import type { Renaming } from '../../src/io/postgres/servers/database-server.ts';
+import type { Renaming } from '#io/postgres/servers/database-server.ts';
 
 export interface FakeDatabase<Content> {
   name: string;

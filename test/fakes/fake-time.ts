@@ -1,4 +1,4 @@
-import type { Clock } from '../../src/core/ports.ts';
+import type { Clock } from '#core/ports.ts';
 
 interface Sleeper {
   wakesAt: number;

@@ -1,6 +1,6 @@
-import { CHECK_MANAGER, getBlockKey, POLICY_MESSAGES } from '../../src/core/restore/start-block.ts';
-import { ClusterRefused, ClusterUnavailable } from '../../src/core/restore/workloads.ts';
-import { type KubernetesApi, Resource } from '../../src/io/kubernetes/api.ts';
+import { CHECK_MANAGER, getBlockKey, POLICY_MESSAGES } from '#core/restore/start-block.ts';
+import { ClusterRefused, ClusterUnavailable } from '#core/restore/workloads.ts';
+import { type KubernetesApi, Resource } from '#io/kubernetes/api.ts';
 
 export type FakeCluster = ReturnType<typeof createFakeCluster>;
 

@@ -6,8 +6,8 @@ import {
   MemberRefused,
   MemberUnavailable,
   type Stored,
-} from '../../src/core/members/delivery.ts';
-import type { MemberFault } from '../../src/core/members/members.ts';
+} from '#core/members/delivery.ts';
+import type { MemberFault } from '#core/members/members.ts';
 
 /** A failure mode that a test can set on a member's store. */
 export type StoreFault = 'away' | 'refuses' | 'loses answers' | 'hangs' | 'stuck' | 'slow';

@@ -1,16 +1,9 @@
 import { createHash } from 'node:crypto';
-import type { Sha256 } from '../../src/core/names.ts';
-import {
-  type ByteRange,
-  KeyTaken,
-  NoSuchKey,
-  type StoredObject,
-  type Vault,
-  type VaultJanitor,
-} from '../../src/core/vault.ts';
-import { clampToHalfOpenRange, readSmallObject } from '../../src/vault/access/get-small.ts';
-import { assertValidKey, assertValidPrefix } from '../../src/vault/layout/keys.ts';
-import { splitIntoBlocks } from '../../src/vault/transfer/blocks.ts';
+import type { Sha256 } from '#core/names.ts';
+import { type ByteRange, KeyTaken, NoSuchKey, type StoredObject, type Vault, type VaultJanitor } from '#core/vault.ts';
+import { clampToHalfOpenRange, readSmallObject } from '#vault/access/get-small.ts';
+import { assertValidKey, assertValidPrefix } from '#vault/layout/keys.ts';
+import { splitIntoBlocks } from '#vault/transfer/blocks.ts';
 
 /** An in-memory `Vault`. Tests can corrupt its contents through `objects`. */
 export class MemoryVault implements Vault, VaultJanitor {

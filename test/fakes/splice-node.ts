@@ -1,10 +1,10 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
-import { type CausalLoad, startSimulatedLedgerTraffic } from '../../src/cli/demo/network/causal-load.ts';
-import { createDemoTables } from '../../src/cli/demo/network/databases.ts';
-import { APP_DATABASE, PARTICIPANT_DATABASE, type PostgresEngine } from '../../src/cli/demo/network/engines.ts';
-import { readRequestBody, sendJson } from '../../src/cli/demo/network/loopback-server.ts';
-import { createDemoParticipant, type DemoParticipant } from '../../src/cli/demo/network/participant.ts';
-import { buildIdentitiesDump } from '../../src/cli/demo/network/validator-endpoint.ts';
+import { type CausalLoad, startSimulatedLedgerTraffic } from '#cli/demo/network/causal-load.ts';
+import { createDemoTables } from '#cli/demo/network/databases.ts';
+import { APP_DATABASE, PARTICIPANT_DATABASE, type PostgresEngine } from '#cli/demo/network/engines.ts';
+import { readRequestBody, sendJson } from '#cli/demo/network/loopback-server.ts';
+import { createDemoParticipant, type DemoParticipant } from '#cli/demo/network/participant.ts';
+import { buildIdentitiesDump } from '#cli/demo/network/validator-endpoint.ts';
 import { connectPostgres } from '../support/sets/demo-network.ts';
 
 export const SPLICE_VERSION = '0.7.3';

@@ -1,4 +1,4 @@
-import type { StoredObject } from '../../src/core/vault.ts';
+import type { StoredObject } from '#core/vault.ts';
 import { MemoryVault } from './memory-vault.ts';
 
 /** When each body was first seen. */

@@ -1,5 +1,5 @@
 import { Readable } from 'node:stream';
-import type { KeyHistory, ObjectVersion, StoredObject, VaultVersions } from '../../src/core/vault.ts';
+import type { KeyHistory, ObjectVersion, StoredObject, VaultVersions } from '#core/vault.ts';
 import { MemoryVault } from './memory-vault.ts';
 
 /** A `MemoryVault` that keeps versions like a bucket. Its clock advances by a second with each change. */

@@ -2,11 +2,11 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, jest, test } from '@jest/globals';
-import { readBundledSettings } from '../../lambdas/bundled-settings.ts';
-import { deliverMember } from '../../lambdas/deliver-member/contract.ts';
-import { retainNode } from '../../lambdas/retain-node/contract.ts';
-import { serve } from '../../lambdas/serve.ts';
-import { SETTINGS_FILE } from '../../src/core/step.ts';
+import { SETTINGS_FILE } from '#core/step.ts';
+import { readBundledSettings } from '#lambdas/bundled-settings.ts';
+import { deliverMember } from '#lambdas/deliver-member/contract.ts';
+import { retainNode } from '#lambdas/retain-node/contract.ts';
+import { serve } from '#lambdas/serve.ts';
 
 let folder: string;
 beforeEach(() => {

@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
-import { ensureStepBundleFolder, listStepNames } from '../../lib/bundle-step.ts';
+import { ensureStepBundleFolder, listStepNames } from '#lib/bundle-step.ts';
 import { startFaultyS3 } from '../fakes/aws/faulty-s3.ts';
 import { createFakeRds } from '../fakes/snapshots/rds.ts';
 import { serve } from '../support/loopback.ts';

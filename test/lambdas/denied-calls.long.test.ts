@@ -1,5 +1,5 @@
 import { expect, test } from '@jest/globals';
-import type { WorkflowReport } from '../../src/core/restore/workflow.ts';
+import type { WorkflowReport } from '#core/restore/workflow.ts';
 import { deployInOrganization, listUnexplained } from '../support/deployment/denied-calls.ts';
 import { REQUEST_ID } from '../support/deployment/organization.ts';
 

@@ -1,12 +1,12 @@
 import { beforeEach, expect, jest, test } from '@jest/globals';
 import { App, Stack } from 'aws-cdk-lib';
 import { DatabaseInstance } from 'aws-cdk-lib/aws-rds';
-import { createVaultPorts } from '../../lambdas/vault-ports.ts';
-import { Ledgerhold } from '../../lib/cdk.ts';
-import { UNBUNDLED } from '../../lib/steps/step-lambda.ts';
-import type { AnyStep } from '../../src/core/step.ts';
-import { getProtocol } from '../../src/protocols/registry.ts';
-import { verifyVault } from '../../src/vault/verify/verify.ts';
+import type { AnyStep } from '#core/step.ts';
+import { createVaultPorts } from '#lambdas/vault-ports.ts';
+import { Ledgerhold } from '#lib/cdk.ts';
+import { UNBUNDLED } from '#lib/steps/step-lambda.ts';
+import { getProtocol } from '#protocols/registry.ts';
+import { verifyVault } from '#vault/verify/verify.ts';
 import { createFakeRds, type FakeRds } from '../fakes/snapshots/rds.ts';
 import { type DeployedFunction, listFunctions, loadStateMachine } from '../support/deployment/functions.ts';
 import { listResources, type Properties } from '../support/deployment/resources.ts';
@@ -54,7 +54,7 @@ beforeEach(() => {
 });
 
 // The handlers run from their source, which has no settings next to it.
-jest.unstable_mockModule('../../lambdas/bundled-settings.ts', () => ({
+jest.unstable_mockModule('#lambdas/bundled-settings.ts', () => ({
   readBundledSettings: ({ name, settings }: AnyStep) =>
     settings?.parse(functions.find(({ step }) => step.name === name)?.construct.settings),
 }));

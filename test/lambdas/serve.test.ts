@@ -1,11 +1,11 @@
 import { afterEach, beforeEach, describe, expect, jest, test } from '@jest/globals';
 import * as z from 'zod';
-import { serve } from '../../lambdas/serve.ts';
-import { parseCause } from '../../src/core/aws/executions.ts';
-import { defineStep } from '../../src/core/step.ts';
-import { VaultUnavailable } from '../../src/core/vault.ts';
-import { markPushback } from '../../src/io/async/pushback.ts';
-import { withRetry } from '../../src/io/async/retry.ts';
+import { parseCause } from '#core/aws/executions.ts';
+import { defineStep } from '#core/step.ts';
+import { VaultUnavailable } from '#core/vault.ts';
+import { markPushback } from '#io/async/pushback.ts';
+import { withRetry } from '#io/async/retry.ts';
+import { serve } from '#lambdas/serve.ts';
 
 const double = defineStep({
   name: 'double',

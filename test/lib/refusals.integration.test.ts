@@ -15,9 +15,9 @@ import { AccountRootPrincipal, Role } from 'aws-cdk-lib/aws-iam';
 import { Key } from 'aws-cdk-lib/aws-kms';
 import { DatabaseInstance, DatabaseInstanceEngine, type DatabaseInstanceProps } from 'aws-cdk-lib/aws-rds';
 import { type ISecret, Secret } from 'aws-cdk-lib/aws-secretsmanager';
-import { createSecondStack, Ledgerhold, type LedgerholdProps, type NodeProps } from '../../lib/cdk.ts';
-import { UNBUNDLED } from '../../lib/steps/step-lambda.ts';
-import { generateAgeIdentity } from '../../src/io/crypto/age.ts';
+import { generateAgeIdentity } from '#io/crypto/age.ts';
+import { createSecondStack, Ledgerhold, type LedgerholdProps, type NodeProps } from '#lib/cdk.ts';
+import { UNBUNDLED } from '#lib/steps/step-lambda.ts';
 
 const env = { account: '111111111111', region: 'eu-central-1' };
 const secondVault = { bucket: 'acme-second', account: '222222222222', region: 'eu-west-1' };

@@ -2,7 +2,7 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { existsSync } from 'node:fs';
 import { describe, expect, test } from '@jest/globals';
-import { createLeaseHolderId, isHolderProcessCertainlyDead } from '../../src/local/holder.ts';
+import { createLeaseHolderId, isHolderProcessCertainlyDead } from '#local/holder.ts';
 
 const linux = existsSync('/proc/self/stat');
 const onLinux = linux ? test : test.skip;

@@ -1,10 +1,10 @@
 import { gzipSync, zstdCompressSync } from 'node:zlib';
 import { expect, test } from '@jest/globals';
-import { createByteReader } from '../../src/io/compression/byte-reader.ts';
-import { decompressStream } from '../../src/io/compression/decompress.ts';
-import { decompressLz4 } from '../../src/io/compression/lz4.ts';
-import { ArchiveDamaged, readTarFiles } from '../../src/io/compression/tar.ts';
-import { createAgeDecryption, encryptToRecipients, generateAgeIdentity } from '../../src/io/crypto/age.ts';
+import { createByteReader } from '#io/compression/byte-reader.ts';
+import { decompressStream } from '#io/compression/decompress.ts';
+import { decompressLz4 } from '#io/compression/lz4.ts';
+import { ArchiveDamaged, readTarFiles } from '#io/compression/tar.ts';
+import { createAgeDecryption, encryptToRecipients, generateAgeIdentity } from '#io/crypto/age.ts';
 import { collect, splitIntoChunks } from '../support/bytes.ts';
 import { writeTar } from '../support/chain/tar.ts';
 import { testWithDamage } from '../support/damage.ts';

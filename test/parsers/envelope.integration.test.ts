@@ -1,6 +1,6 @@
 import { randomBytes } from 'node:crypto';
 import type { KMSClient } from '@aws-sdk/client-kms';
-import { createEnvelopeDecryption, createKmsEncryption } from '../../src/aws/kms/kms-envelope.ts';
+import { createEnvelopeDecryption, createKmsEncryption } from '#aws/kms/kms-envelope.ts';
 import { collect, splitIntoChunks } from '../support/bytes.ts';
 import { testWithDamage } from '../support/damage.ts';
 

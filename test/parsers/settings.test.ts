@@ -1,11 +1,11 @@
 import * as z from 'zod';
-import { parseConfig } from '../../src/config/parse.ts';
-import { describeJsonError } from '../../src/core/parsing/json.ts';
-import { decodeText } from '../../src/core/text/decode-text.ts';
-import { parseUserTime } from '../../src/core/time/parse-time.ts';
-import { parseVaultLocation } from '../../src/features/shared/vaults.ts';
-import { splitPublicKeys } from '../../src/io/crypto/signatures.ts';
-import { parseCanonicalDocument } from '../../src/vault/logs/documents.ts';
+import { parseConfig } from '#config/parse.ts';
+import { describeJsonError } from '#core/parsing/json.ts';
+import { decodeText } from '#core/text/decode-text.ts';
+import { parseUserTime } from '#core/time/parse-time.ts';
+import { parseVaultLocation } from '#features/shared/vaults.ts';
+import { splitPublicKeys } from '#io/crypto/signatures.ts';
+import { parseCanonicalDocument } from '#vault/logs/documents.ts';
 import { testTextWithDamage, testWithDamage } from '../support/damage.ts';
 import { generateKeys } from '../support/sets/toy-sets.ts';
 

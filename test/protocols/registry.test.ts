@@ -1,11 +1,11 @@
 import { readFileSync } from 'node:fs';
 import { describe, expect, test } from '@jest/globals';
 import { parse } from 'yaml';
-import { renderLedgerLists } from '../../scripts/list-ledgers.ts';
-import { ledgers } from '../../src/protocols/ledgers.ts';
-import { getProtocolOrdering, UnknownProtocol } from '../../src/protocols/orderings.ts';
-import { getProtocol, protocols } from '../../src/protocols/registry.ts';
-import { getProtocol as stepProtocolNamed } from '../../src/protocols/step-protocols.ts';
+import { ledgers } from '#protocols/ledgers.ts';
+import { getProtocolOrdering, UnknownProtocol } from '#protocols/orderings.ts';
+import { getProtocol, protocols } from '#protocols/registry.ts';
+import { getProtocol as stepProtocolNamed } from '#protocols/step-protocols.ts';
+import { renderLedgerLists } from '#scripts/list-ledgers.ts';
 import { behavesLikeALedger } from '../conformance/behaves-like-a-ledger.ts';
 
 test('every supported ledger protocol can be looked up by its name', () => {

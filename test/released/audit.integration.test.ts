@@ -2,9 +2,9 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { afterAll, expect, test } from '@jest/globals';
-import { auditVault } from '../../src/vault/audit/audit.ts';
-import { type AuditPlace, readAuditRecord } from '../../src/vault/audit/records.ts';
-import { resolveTrustedKeys } from '../../src/vault/logs/trust.ts';
+import { auditVault } from '#vault/audit/audit.ts';
+import { type AuditPlace, readAuditRecord } from '#vault/audit/records.ts';
+import { resolveTrustedKeys } from '#vault/logs/trust.ts';
 import { MemoryVault } from '../fakes/memory-vault.ts';
 import { getTimeAfterReleases, RELEASES, unpackRelease } from '../support/released.ts';
 

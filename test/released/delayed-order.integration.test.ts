@@ -2,7 +2,7 @@ import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
-import { StoredRestorePlan } from '../../src/core/restore/stored-plan.ts';
+import { StoredRestorePlan } from '#core/restore/stored-plan.ts';
 import { runCli } from '../support/cli/cli.ts';
 import { getTimeAfterReleases, unpackRelease } from '../support/released.ts';
 

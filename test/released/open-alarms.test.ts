@@ -1,8 +1,8 @@
 import { rm } from 'node:fs/promises';
 import { expect, test } from '@jest/globals';
-import { assessNetwork } from '../../src/features/checks/assess.ts';
-import { createAlarmBoard, type KnownAlarms } from '../../src/features/serve/alarms/alarm-board.ts';
-import { refreshAlarms } from '../../src/features/serve/alarms/monitor.ts';
+import { assessNetwork } from '#features/checks/assess.ts';
+import { createAlarmBoard, type KnownAlarms } from '#features/serve/alarms/alarm-board.ts';
+import { refreshAlarms } from '#features/serve/alarms/monitor.ts';
 import { SET_NODE, useStatusFolder } from '../support/status-folder.ts';
 
 const folder = useStatusFolder();

@@ -3,7 +3,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
-import { Assessment } from '../../src/core/checks/findings.ts';
+import { Assessment } from '#core/checks/findings.ts';
 import { runCli } from '../support/cli/cli.ts';
 import { RELEASED } from '../support/released.ts';
 

@@ -3,11 +3,11 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'n
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
-import { DEMO_FILES } from '../../src/cli/demo/setup.ts';
-import { createFolderVault } from '../../src/local/folder/folder-vault.ts';
-import { readManifest } from '../../src/vault/logs/manifests.ts';
-import { expireSet } from '../../src/vault/sets/expire.ts';
-import { placeUserHold } from '../../src/vault/sets/user-holds.ts';
+import { DEMO_FILES } from '#cli/demo/setup.ts';
+import { createFolderVault } from '#local/folder/folder-vault.ts';
+import { readManifest } from '#vault/logs/manifests.ts';
+import { expireSet } from '#vault/sets/expire.ts';
+import { placeUserHold } from '#vault/sets/user-holds.ts';
 import { buildPreviousRelease, hasPreviousRelease } from '../support/previous-release.ts';
 import { createBftSite } from '../support/sets/bft-site.ts';
 import { generateKeys, runToyBackup } from '../support/sets/toy-sets.ts';

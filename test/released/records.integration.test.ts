@@ -2,13 +2,13 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'n
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
-import { recordSnapshotCopies } from '../../lambdas/watch-copies/snapshot-copies.ts';
-import { createFolderVault } from '../../src/local/folder/folder-vault.ts';
-import { generateSigningKeyFile } from '../../src/local/keys/key-file-signer.ts';
-import { resolveTrustedKeys } from '../../src/vault/logs/trust.ts';
-import { openReadRegister } from '../../src/vault/read-back/coverage.ts';
-import { readForgetRequests } from '../../src/vault/sets/forget-requests.ts';
-import { openOwnRemovalLog, openRemovalLog } from '../../src/vault/sets/removals.ts';
+import { recordSnapshotCopies } from '#lambdas/watch-copies/snapshot-copies.ts';
+import { createFolderVault } from '#local/folder/folder-vault.ts';
+import { generateSigningKeyFile } from '#local/keys/key-file-signer.ts';
+import { resolveTrustedKeys } from '#vault/logs/trust.ts';
+import { openReadRegister } from '#vault/read-back/coverage.ts';
+import { readForgetRequests } from '#vault/sets/forget-requests.ts';
+import { openOwnRemovalLog, openRemovalLog } from '#vault/sets/removals.ts';
 import { runCli } from '../support/cli/cli.ts';
 import { getTimeAfterReleases, unpackRelease } from '../support/released.ts';
 

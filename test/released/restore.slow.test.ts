@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
-import { startThrowawayPostgres } from '../../src/io/postgres/servers/server.ts';
+import { startThrowawayPostgres } from '#io/postgres/servers/server.ts';
 import { installToyClient } from '../support/chain/toy-client.ts';
 import { runCli } from '../support/cli/cli.ts';
 import { describeWithPostgres } from '../support/postgres.ts';

@@ -2,15 +2,15 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'n
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
-import { run as pruneCopies } from '../../lambdas/prune-copies/run.ts';
-import { applyNodeRetention } from '../../src/features/prune/retention.ts';
-import { syncSecondVault } from '../../src/features/serve/jobs/sync-second-vault.ts';
-import { loadConfig } from '../../src/features/shared/config.ts';
-import { createContext } from '../../src/features/shared/context.ts';
-import { createFolderJanitor, createFolderVault } from '../../src/local/folder/folder-vault.ts';
-import { generateSigningKeyFile } from '../../src/local/keys/key-file-signer.ts';
-import { readCopiedBackups } from '../../src/vault/copies/copied-backups.ts';
-import { countAwaitingCopy } from '../../src/vault/policy/awaiting-copy.ts';
+import { applyNodeRetention } from '#features/prune/retention.ts';
+import { syncSecondVault } from '#features/serve/jobs/sync-second-vault.ts';
+import { loadConfig } from '#features/shared/config.ts';
+import { createContext } from '#features/shared/context.ts';
+import { run as pruneCopies } from '#lambdas/prune-copies/run.ts';
+import { createFolderJanitor, createFolderVault } from '#local/folder/folder-vault.ts';
+import { generateSigningKeyFile } from '#local/keys/key-file-signer.ts';
+import { readCopiedBackups } from '#vault/copies/copied-backups.ts';
+import { countAwaitingCopy } from '#vault/policy/awaiting-copy.ts';
 import { createTestContext } from '../support/context.ts';
 import { unpackRelease } from '../support/released.ts';
 

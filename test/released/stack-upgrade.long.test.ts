@@ -4,8 +4,8 @@ import { CloudFormationClient, paginateListStackResources } from '@aws-sdk/clien
 import { DescribeDBSnapshotsCommand, RDSClient } from '@aws-sdk/client-rds';
 import { SFNClient } from '@aws-sdk/client-sfn';
 import { expect, test } from '@jest/globals';
-import { findPostgres } from '../../scripts/emulator/rds.ts';
-import { createS3Vault } from '../../src/aws/s3/vault.ts';
+import { createS3Vault } from '#aws/s3/vault.ts';
+import { findPostgres } from '#scripts/emulator/rds.ts';
 import { runStateMachine } from '../support/emulators/deployed-app.ts';
 import { describeWithEmulator } from '../support/emulators/emulator.ts';
 import { ExampleApp } from '../support/emulators/example-app.ts';

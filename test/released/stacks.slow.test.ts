@@ -6,11 +6,11 @@ import { afterAll, expect, test } from '@jest/globals';
 import { App, Stack } from 'aws-cdk-lib';
 import { CloudAssembly } from 'aws-cdk-lib/cx-api';
 import { parse } from 'yaml';
-import { MemberBucket } from '../../lib/cdk.ts';
-import { createAllStacks } from '../../lib/stacks/all-stacks.ts';
-import { UNBUNDLED } from '../../lib/steps/step-lambda.ts';
-import { listCdkItems, listOutputItems } from '../../scripts/public-interface.ts';
-import { parseConfig } from '../../src/config/parse.ts';
+import { parseConfig } from '#config/parse.ts';
+import { MemberBucket } from '#lib/cdk.ts';
+import { createAllStacks } from '#lib/stacks/all-stacks.ts';
+import { UNBUNDLED } from '#lib/steps/step-lambda.ts';
+import { listCdkItems, listOutputItems } from '#scripts/public-interface.ts';
 import { getReleasedExample, readReleasedItems, readReleasedLines } from '../support/released.ts';
 
 const ROOT = join(import.meta.dirname, '../..');

@@ -2,7 +2,7 @@ import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os';
 import { join, relative } from 'node:path';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
-import { CONFIRMED_AS_CONVERTED } from '../../src/core/restore/notes/databases.ts';
+import { CONFIRMED_AS_CONVERTED } from '#core/restore/notes/databases.ts';
 import { startFaultyS3 } from '../fakes/aws/faulty-s3.ts';
 import type { S3Memory } from '../fakes/aws/s3-memory.ts';
 import { type FakeService, startFakeEcs } from '../fakes/ecs.ts';

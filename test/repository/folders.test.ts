@@ -1,7 +1,7 @@
 import { readdirSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { describe, expect, test } from '@jest/globals';
-import { findPosition, ORDERS, OTHER_FOLDERS } from '../../scripts/lint/orders.ts';
+import { findPosition, ORDERS, OTHER_FOLDERS } from '#scripts/lint/orders.ts';
 
 const ROOT = resolve(import.meta.dirname, '../..');
 

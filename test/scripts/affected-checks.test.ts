@@ -1,5 +1,5 @@
 import { expect, test } from '@jest/globals';
-import { type Change, listAffectedChecks } from '../../scripts/affected-checks.ts';
+import { type Change, listAffectedChecks } from '#scripts/affected-checks.ts';
 
 const READING_TEST = 'test/docs/links.test.ts';
 

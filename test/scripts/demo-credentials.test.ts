@@ -1,5 +1,5 @@
 import { expect, test } from '@jest/globals';
-import { checkCredentialsLast } from '../../scripts/demo-aws/credentials.ts';
+import { checkCredentialsLast } from '#scripts/demo-aws/credentials.ts';
 
 const NOW = new Date(0);
 const IN_ENVIRONMENT = { AWS_ACCESS_KEY_ID: 'key' };

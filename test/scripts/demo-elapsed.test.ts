@@ -1,5 +1,5 @@
 import { afterEach, expect, jest, test } from '@jest/globals';
-import { showElapsedTime } from '../../scripts/demo-aws/elapsed.ts';
+import { showElapsedTime } from '#scripts/demo-aws/elapsed.ts';
 
 afterEach(() => void jest.useRealTimers());
 

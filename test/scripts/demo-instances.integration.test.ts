@@ -1,7 +1,7 @@
 import type { DescribeOrderableDBInstanceOptionsCommand, OrderableDBInstanceOption } from '@aws-sdk/client-rds';
 import { RDSClient } from '@aws-sdk/client-rds';
 import { expect, test } from '@jest/globals';
-import { chooseInstances } from '../../scripts/demo-aws/instances.ts';
+import { chooseInstances } from '#scripts/demo-aws/instances.ts';
 
 const REGION = 'us-west-2';
 

@@ -1,7 +1,7 @@
 import { expect, test } from '@jest/globals';
-import { TRIAL_STACK } from '../../lib/trial/names.ts';
-import { describeProgress } from '../../scripts/demo-aws/progress.ts';
-import { formatStep } from '../../scripts/demo-aws/rows.ts';
+import { TRIAL_STACK } from '#lib/trial/names.ts';
+import { describeProgress } from '#scripts/demo-aws/progress.ts';
+import { formatStep } from '#scripts/demo-aws/rows.ts';
 
 test('the deployment’s progress counts the created resources, and names one that is not', () => {
   const events = [

@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { describe, expect, test } from '@jest/globals';
-import { buildOpenApi, renderOpenApi } from '../../scripts/document-api.ts';
-import { ROUTES } from '../../src/core/members/api.ts';
+import { ROUTES } from '#core/members/api.ts';
+import { buildOpenApi, renderOpenApi } from '#scripts/document-api.ts';
 
 interface Operation {
   readonly parameters: readonly { readonly name: string; readonly in: string }[];

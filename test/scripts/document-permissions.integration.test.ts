@@ -3,8 +3,8 @@ import { join } from 'node:path';
 import { beforeAll, describe, expect, test } from '@jest/globals';
 import type { App } from 'aws-cdk-lib';
 import { ManagedPolicy, PolicyStatement, Role } from 'aws-cdk-lib/aws-iam';
-import { createExampleApp, renderPermissionsPage } from '../../scripts/document-permissions.ts';
-import { listRolePermissions } from '../../scripts/role-permissions.ts';
+import { createExampleApp, renderPermissionsPage } from '#scripts/document-permissions.ts';
+import { listRolePermissions } from '#scripts/role-permissions.ts';
 
 let app: App;
 beforeAll(() => {

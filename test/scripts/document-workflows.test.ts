@@ -1,8 +1,8 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from '@jest/globals';
-import { renderWorkflowPage } from '../../scripts/document-workflows.ts';
-import { parseAllowedMachine } from '../../src/core/aws/allowed-asl.ts';
+import { parseAllowedMachine } from '#core/aws/allowed-asl.ts';
+import { renderWorkflowPage } from '#scripts/document-workflows.ts';
 import { loadBuiltWorkflow } from '../support/workflows.ts';
 
 test.each(['backup', 'chain', 'retention', 'second-vault'] as const)(

@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { describe, expect, test } from '@jest/globals';
-import { renderCliReference } from '../../scripts/generate-docs.ts';
+import { renderCliReference } from '#scripts/generate-docs.ts';
 
 describe('docs/cli.md', () => {
   test('docs/cli.md matches the command line’s help (npm run generate)', async () => {

@@ -1,10 +1,10 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from '@jest/globals';
-import { renderMonitoringFiles } from '../../scripts/generate-monitoring.ts';
-import { listRules } from '../../scripts/monitoring/rules.ts';
-import { ALARMS, isServeAlarm } from '../../src/core/alarms/alarms.ts';
-import { METRICS } from '../../src/features/serve/metrics/names.ts';
+import { ALARMS, isServeAlarm } from '#core/alarms/alarms.ts';
+import { METRICS } from '#features/serve/metrics/names.ts';
+import { renderMonitoringFiles } from '#scripts/generate-monitoring.ts';
+import { listRules } from '#scripts/monitoring/rules.ts';
 
 const resolve = (path: string) => join(import.meta.dirname, '../..', path);
 

@@ -3,8 +3,8 @@ import { join } from 'node:path';
 import { expect, test } from '@jest/globals';
 import { Ajv2020 } from 'ajv/dist/2020.js';
 import * as z from 'zod';
-import { listResultItems } from '../../scripts/public-interface.ts';
-import { RESULT_SCHEMAS, toResultSchema, toTypeScript } from '../../scripts/result-types.ts';
+import { listResultItems } from '#scripts/public-interface.ts';
+import { RESULT_SCHEMAS, toResultSchema, toTypeScript } from '#scripts/result-types.ts';
 import { runCli } from '../support/cli/cli.ts';
 import { readReleasedItems } from '../support/released.ts';
 

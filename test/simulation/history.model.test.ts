@@ -1,6 +1,6 @@
 import { expect, test } from '@jest/globals';
-import { assessHistory } from '../../src/core/history/gaps.ts';
-import type { RetentionPolicy } from '../../src/core/sets/retention-policy.ts';
+import { assessHistory } from '#core/history/gaps.ts';
+import type { RetentionPolicy } from '#core/sets/retention-policy.ts';
 import { CountingVault } from '../fakes/counting-vault.ts';
 import { createPruningNode, DAY_MS } from '../support/history/node.ts';
 import { IS_LONG_RUN, listSeeds } from '../support/seeds.ts';

@@ -1,5 +1,5 @@
 import { expect, test } from '@jest/globals';
-import type { RetentionPolicy } from '../../src/core/sets/retention-policy.ts';
+import type { RetentionPolicy } from '#core/sets/retention-policy.ts';
 import { createReadBackSite } from '../support/read-back/site.ts';
 import { testInLongRun } from '../support/seeds.ts';
 

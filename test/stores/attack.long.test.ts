@@ -7,15 +7,15 @@ import { promisify } from 'node:util';
 import { DeleteObjectCommand, PutObjectCommand } from '@aws-sdk/client-s3';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 import { parse, stringify } from 'yaml';
-import { createS3Vault } from '../../src/aws/s3/vault.ts';
-import { DAY_MS } from '../../src/core/time/day.ts';
-import { mapConcurrent } from '../../src/io/async/map-concurrent.ts';
-import { generateAgeIdentity } from '../../src/io/crypto/age.ts';
-import type { ThrowawayPostgres } from '../../src/io/postgres/servers/server.ts';
-import { splitShellWords } from '../../src/io/process/shell-words.ts';
-import { listKeys } from '../../src/vault/access/listing.ts';
-import { getManifestKey } from '../../src/vault/layout/layout.ts';
-import { readManifest } from '../../src/vault/logs/manifests.ts';
+import { createS3Vault } from '#aws/s3/vault.ts';
+import { DAY_MS } from '#core/time/day.ts';
+import { mapConcurrent } from '#io/async/map-concurrent.ts';
+import { generateAgeIdentity } from '#io/crypto/age.ts';
+import type { ThrowawayPostgres } from '#io/postgres/servers/server.ts';
+import { splitShellWords } from '#io/process/shell-words.ts';
+import { listKeys } from '#vault/access/listing.ts';
+import { getManifestKey } from '#vault/layout/layout.ts';
+import { readManifest } from '#vault/logs/manifests.ts';
 import { type CliResult, runCli } from '../support/cli/cli.ts';
 import {
   isLockingServerInstalled,

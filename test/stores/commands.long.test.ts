@@ -7,9 +7,9 @@ import {
 } from '@aws-sdk/client-s3';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
 import { parse, stringify } from 'yaml';
-import { createS3Client } from '../../src/aws/s3/client.ts';
-import { formatVaultLocation, openPlanVault } from '../../src/features/shared/vaults.ts';
-import { createKeyFileSigner } from '../../src/local/keys/key-file-signer.ts';
+import { createS3Client } from '#aws/s3/client.ts';
+import { formatVaultLocation, openPlanVault } from '#features/shared/vaults.ts';
+import { createKeyFileSigner } from '#local/keys/key-file-signer.ts';
 import { type ChainCli, startChainCli } from '../support/chain/cli.ts';
 import { runCli } from '../support/cli/cli.ts';
 import { loadTestContext } from '../support/context.ts';

@@ -1,7 +1,7 @@
 import { readFile } from 'node:fs/promises';
 import { describe, expect } from '@jest/globals';
-import { openStore } from '../../src/features/shared/vaults.ts';
-import { createStoreDestination } from '../../src/vault/members/store-destination.ts';
+import { openStore } from '#features/shared/vaults.ts';
+import { createStoreDestination } from '#vault/members/store-destination.ts';
 import { behavesLikeADestination } from '../conformance/behaves-like-a-destination.ts';
 import { behavesLikeAVault } from '../conformance/behaves-like-a-vault.ts';
 import { isInstalled, STORE_SERVERS, startStoreServer } from '../support/emulators/stores.ts';

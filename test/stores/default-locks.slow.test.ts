@@ -9,10 +9,10 @@ import {
 } from '@aws-sdk/client-s3';
 import { AssumeRoleCommand, STSClient } from '@aws-sdk/client-sts';
 import { afterAll, afterEach, beforeAll, describe, expect, test } from '@jest/globals';
-import { createS3BucketContext } from '../../src/aws/s3/bucket.ts';
-import { readLock } from '../../src/aws/s3/versions.ts';
-import { Assessment } from '../../src/core/checks/findings.ts';
-import { openStore } from '../../src/stores/s3/open.ts';
+import { createS3BucketContext } from '#aws/s3/bucket.ts';
+import { readLock } from '#aws/s3/versions.ts';
+import { Assessment } from '#core/checks/findings.ts';
+import { openStore } from '#stores/s3/open.ts';
 import { openFakeSite } from '../support/checks/site.ts';
 import { type LockingServer, startLockingServer } from '../support/emulators/locked-bucket.ts';
 import { isInstalled } from '../support/emulators/stores.ts';

@@ -1,11 +1,11 @@
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
-import { createS3Client } from '../../src/aws/s3/client.ts';
-import { createS3MultipartCopier } from '../../src/aws/s3/large-copy.ts';
-import { moveToSecondAccount } from '../../src/config/aws/second-account.ts';
-import { Config } from '../../src/config/schema.ts';
-import { formatVaultLocation, parseVaultLocation } from '../../src/features/shared/vaults.ts';
-import type { S3Settings } from '../../src/stores/s3/kind.ts';
-import { openStore } from '../../src/stores/s3/open.ts';
+import { createS3Client } from '#aws/s3/client.ts';
+import { createS3MultipartCopier } from '#aws/s3/large-copy.ts';
+import { moveToSecondAccount } from '#config/aws/second-account.ts';
+import { Config } from '#config/schema.ts';
+import { formatVaultLocation, parseVaultLocation } from '#features/shared/vaults.ts';
+import type { S3Settings } from '#stores/s3/kind.ts';
+import { openStore } from '#stores/s3/open.ts';
 import { type FaultyS3, startFaultyS3 } from '../fakes/aws/faulty-s3.ts';
 import type { S3Request } from '../fakes/aws/s3-memory.ts';
 

@@ -1,9 +1,9 @@
 import '../support/no-pauses.ts';
 import type { ServerResponse } from 'node:http';
 import { describe, expect, jest, test } from '@jest/globals';
-import type { VaultLocation } from '../../src/config/schema.ts';
-import { openStore } from '../../src/features/shared/vaults.ts';
-import { systemRetryTiming } from '../../src/io/async/retry.ts';
+import type { VaultLocation } from '#config/schema.ts';
+import { openStore } from '#features/shared/vaults.ts';
+import { systemRetryTiming } from '#io/async/retry.ts';
 import '../support/emulators/stores.ts';
 import { captureRejection } from '../support/errors.ts';
 import { GATEWAY_CAUSES, sendNginxPage, toGatewayMessage } from '../support/gateway-pages.ts';

@@ -1,8 +1,8 @@
 import { afterEach, describe, expect, jest, test } from '@jest/globals';
-import { withOutageWaits } from '../../src/io/async/outages.ts';
-import { toByteStream } from '../../src/io/streams/chunks.ts';
-import { createObjectStore, importSdk, type ObjectClient } from '../../src/stores/object-store.ts';
-import type { RangeRequest } from '../../src/vault/transfer/range-source.ts';
+import { withOutageWaits } from '#io/async/outages.ts';
+import { toByteStream } from '#io/streams/chunks.ts';
+import { createObjectStore, importSdk, type ObjectClient } from '#stores/object-store.ts';
+import type { RangeRequest } from '#vault/transfer/range-source.ts';
 
 /** A bucket in which every key exists. */
 const FULL_BUCKET: ObjectClient = {

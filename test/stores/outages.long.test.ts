@@ -3,9 +3,9 @@ import { readFile } from 'node:fs/promises';
 import { Readable } from 'node:stream';
 import { buffer } from 'node:stream/consumers';
 import { expect, test } from '@jest/globals';
-import { openStore, openVault } from '../../src/features/shared/vaults.ts';
-import { withOutageWaits } from '../../src/io/async/outages.ts';
-import { getBucketSettings, withBucketSettings } from '../../src/stores/kinds.ts';
+import { openStore, openVault } from '#features/shared/vaults.ts';
+import { withOutageWaits } from '#io/async/outages.ts';
+import { getBucketSettings, withBucketSettings } from '#stores/kinds.ts';
 import { isInstalled, STORE_SERVERS, startStoreServer } from '../support/emulators/stores.ts';
 import { startOutageProxy } from '../support/outage-proxy.ts';
 

@@ -1,10 +1,10 @@
 import { randomBytes } from 'node:crypto';
 import { Readable } from 'node:stream';
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
-import { createS3Client } from '../../src/aws/s3/client.ts';
-import { withCrc64Fallback } from '../../src/aws/s3/crc64.ts';
-import { createS3Vault } from '../../src/aws/s3/vault.ts';
-import { openStore } from '../../src/stores/s3/open.ts';
+import { createS3Client } from '#aws/s3/client.ts';
+import { withCrc64Fallback } from '#aws/s3/crc64.ts';
+import { createS3Vault } from '#aws/s3/vault.ts';
+import { openStore } from '#stores/s3/open.ts';
 import { computeCrc64Base64 } from '../fakes/aws/crc64-nvme.ts';
 import { type FaultyS3, startFaultyS3 } from '../fakes/aws/faulty-s3.ts';
 import { buildS3Error, type S3Request } from '../fakes/aws/s3-memory.ts';

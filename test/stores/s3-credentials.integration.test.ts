@@ -3,10 +3,10 @@ import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, jest, test } from '@jest/globals';
-import type { Vault } from '../../src/core/vault.ts';
-import { withOutageWaits } from '../../src/io/async/outages.ts';
-import { readAllBytes } from '../../src/io/streams/chunks.ts';
-import { openStore } from '../../src/stores/s3/open.ts';
+import type { Vault } from '#core/vault.ts';
+import { withOutageWaits } from '#io/async/outages.ts';
+import { readAllBytes } from '#io/streams/chunks.ts';
+import { openStore } from '#stores/s3/open.ts';
 import { type FaultyS3, startFaultyS3 } from '../fakes/aws/faulty-s3.ts';
 
 const body = randomBytes(10 * 2 ** 20);

@@ -1,6 +1,6 @@
 import { expect, test } from '@jest/globals';
-import type { VaultLocation } from '../../src/config/schema.ts';
-import { openStore } from '../../src/features/shared/vaults.ts';
+import type { VaultLocation } from '#config/schema.ts';
+import { openStore } from '#features/shared/vaults.ts';
 import { serve } from '../support/loopback.ts';
 
 // Neither emulator has lifecycle rules, and Azurite has no versions. These answers follow the REST references.

@@ -1,5 +1,5 @@
-import type { Checkpoint } from '../../src/core/verify/checkpoint.ts';
-import type { Checkpoints } from '../../src/vault/verify/checkpoint.ts';
+import type { Checkpoint } from '#core/verify/checkpoint.ts';
+import type { Checkpoints } from '#vault/verify/checkpoint.ts';
 
 /** Keeps the first checkpoint in memory. */
 export function createMemoryCheckpoints(

@@ -1,16 +1,16 @@
 import { mkdtemp, readdir, readFile, rm, stat, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
-import type { NetworkName, NodeName } from '../../src/core/names.ts';
-import type { Manifest } from '../../src/core/sets/manifest.ts';
-import { createAgeDecryption, createAgeEncryption, generateAgeIdentity } from '../../src/io/crypto/age.ts';
-import { createGuardedHttp } from '../../src/io/http/http.ts';
-import { createOriginAllowlist } from '../../src/io/http/http-guard.ts';
-import { createKeyFileSigner, generateSigningKeyFile } from '../../src/local/keys/key-file-signer.ts';
-import type { DumpCommandPorts, LedgerCommandPorts } from '../../src/protocols/contracts/ledger-command.ts';
-import { NoSuchSet } from '../../src/vault/logs/manifests.ts';
-import { resolveTrustedKeys } from '../../src/vault/logs/trust.ts';
-import { createLedgerRecords } from '../../src/vault/records/ledger-records.ts';
+import type { NetworkName, NodeName } from '#core/names.ts';
+import type { Manifest } from '#core/sets/manifest.ts';
+import { createAgeDecryption, createAgeEncryption, generateAgeIdentity } from '#io/crypto/age.ts';
+import { createGuardedHttp } from '#io/http/http.ts';
+import { createOriginAllowlist } from '#io/http/http-guard.ts';
+import { createKeyFileSigner, generateSigningKeyFile } from '#local/keys/key-file-signer.ts';
+import type { DumpCommandPorts, LedgerCommandPorts } from '#protocols/contracts/ledger-command.ts';
+import { NoSuchSet } from '#vault/logs/manifests.ts';
+import { resolveTrustedKeys } from '#vault/logs/trust.ts';
+import { createLedgerRecords } from '#vault/records/ledger-records.ts';
 import { MemoryVault } from '../fakes/memory-vault.ts';
 
 type RecordPorts = Parameters<typeof createLedgerRecords>[1];

@@ -1,5 +1,5 @@
 import { resolve } from 'node:path';
-import { loadConfig } from '../../src/features/shared/config.ts';
+import { loadConfig } from '#features/shared/config.ts';
 import {
   type BaseContext,
   type Context,
@@ -9,7 +9,7 @@ import {
   type ProgressEvent,
   type VaultAccess,
   type VaultContext,
-} from '../../src/features/shared/context.ts';
+} from '#features/shared/context.ts';
 import { readTestTime, toTestTime } from './clock.ts';
 
 export interface TestContextOptions extends Partial<Pick<BaseContext, 'clock' | 'signal'>> {

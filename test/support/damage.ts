@@ -1,6 +1,6 @@
 import { expect, test } from '@jest/globals';
 import * as fc from 'fast-check';
-import { LedgerholdError } from '../../src/core/errors.ts';
+import { LedgerholdError } from '#core/errors.ts';
 import { TIMES } from './seeds.ts';
 
 /** Bytes that end a number, a text or a line, or that make a length tiny or huge. */

@@ -1,5 +1,5 @@
-import type { Vault } from '../../src/core/vault.ts';
-import { forwardVault } from '../../src/vault/access/forward.ts';
+import type { Vault } from '#core/vault.ts';
+import { forwardVault } from '#vault/access/forward.ts';
 
 /** Answers all open requests together whenever the caller has become idle, and counts these round trips. */
 export function createDistantVault(near: Vault) {

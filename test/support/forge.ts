@@ -1,7 +1,7 @@
-import { toCanonicalBytes } from '../../src/core/canonical.ts';
-import type { Signer } from '../../src/core/ports.ts';
-import { sha256 } from '../../src/io/crypto/digest.ts';
-import { getSignatureKey } from '../../src/vault/layout/layout.ts';
+import { toCanonicalBytes } from '#core/canonical.ts';
+import type { Signer } from '#core/ports.ts';
+import { sha256 } from '#io/crypto/digest.ts';
+import { getSignatureKey } from '#vault/layout/layout.ts';
 
 export type Objects = Map<string, Uint8Array>;
 

@@ -1,7 +1,7 @@
 import { runSimulation } from '@cloud-copilot/iam-simulate';
 import { type App, CfnResource, Stack } from 'aws-cdk-lib';
 import { CfnBucketPolicy } from 'aws-cdk-lib/aws-s3';
-import { listRolePermissions, shortenConstructPath } from '../../scripts/role-permissions.ts';
+import { listRolePermissions, shortenConstructPath } from '#scripts/role-permissions.ts';
 
 export const ACCOUNT = '111111111111';
 export const REGION = 'eu-central-1';

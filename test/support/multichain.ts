@@ -1,9 +1,9 @@
-import type { NodeName } from '../../src/core/names.ts';
-import type { Artifact } from '../../src/core/sets/receipts.ts';
-import { createGuardedHttp } from '../../src/io/http/http.ts';
-import { createOriginAllowlist } from '../../src/io/http/http-guard.ts';
-import type { LocalFetchPorts } from '../../src/protocols/contracts/fetched.ts';
-import { MultiChainNode } from '../../src/protocols/multichain/schema.ts';
+import type { NodeName } from '#core/names.ts';
+import type { Artifact } from '#core/sets/receipts.ts';
+import { createGuardedHttp } from '#io/http/http.ts';
+import { createOriginAllowlist } from '#io/http/http-guard.ts';
+import type { LocalFetchPorts } from '#protocols/contracts/fetched.ts';
+import { MultiChainNode } from '#protocols/multichain/schema.ts';
 import type { Network } from '../fakes/multichain/network.ts';
 import { type MockMultiChainNode, type NodeOptions, startNode } from '../fakes/multichain/node.ts';
 

@@ -4,8 +4,8 @@ import { connect } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe } from '@jest/globals';
-import type { ThrowawayPostgres } from '../../src/io/postgres/servers/server.ts';
-import { reserveFreePorts, startSupervisedProgram } from '../../src/io/process/supervised-program.ts';
+import type { ThrowawayPostgres } from '#io/postgres/servers/server.ts';
+import { reserveFreePorts, startSupervisedProgram } from '#io/process/supervised-program.ts';
 import { describeWithPostgres } from './postgres.ts';
 import { pollUntilDefined } from './processes.ts';
 

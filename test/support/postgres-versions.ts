@@ -1,6 +1,6 @@
 import { describe, expect, test } from '@jest/globals';
-import { getCacheFolder } from '../../src/io/postgres/packages/cache.ts';
-import { listToolFolders, type ToolFolder } from '../../src/io/postgres/tool-folder.ts';
+import { getCacheFolder } from '#io/postgres/packages/cache.ts';
+import { listToolFolders, type ToolFolder } from '#io/postgres/tool-folder.ts';
 
 /** Major versions that are supported. */
 export const MAJORS = [14, 15, 16, 17, 18] as const;

@@ -1,5 +1,5 @@
 import { describe } from '@jest/globals';
-import { requireToolFolder } from '../../src/io/postgres/tool-folder.ts';
+import { requireToolFolder } from '#io/postgres/tool-folder.ts';
 
 const tools = await requireToolFolder(['initdb', 'postgres'], undefined, process.env).catch(() => undefined);
 

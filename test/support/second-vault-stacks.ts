@@ -1,9 +1,9 @@
 import { App } from 'aws-cdk-lib';
 import type { Template } from 'aws-cdk-lib/assertions';
-import { createSecondVaultStack } from '../../lib/copies/second-vault-stack.ts';
-import { createBackupStacks } from '../../lib/stacks/backup-stacks.ts';
-import { UNBUNDLED } from '../../lib/steps/step-lambda.ts';
-import { Config } from '../../src/config/schema.ts';
+import { Config } from '#config/schema.ts';
+import { createSecondVaultStack } from '#lib/copies/second-vault-stack.ts';
+import { createBackupStacks } from '#lib/stacks/backup-stacks.ts';
+import { UNBUNDLED } from '#lib/steps/step-lambda.ts';
 
 export const S3 = { bucket: 'acme-second', region: 'eu-west-1', account: '222222222222' };
 export const ROLE = 'arn:aws:iam::111111111111:role/ledgerhold-acme_SecondVault';

@@ -2,7 +2,7 @@ import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach } from '@jest/globals';
-import { createFolderVault } from '../../src/local/folder/folder-vault.ts';
+import { createFolderVault } from '#local/folder/folder-vault.ts';
 import { loadTestContext, type TestContextOptions } from './context.ts';
 import { generateKeys, runToyBackup } from './sets/toy-sets.ts';
 

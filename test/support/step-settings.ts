@@ -1,5 +1,5 @@
 import type { IConstruct } from 'constructs';
-import { StepLambda } from '../../lib/steps/step-lambda.ts';
+import { StepLambda } from '#lib/steps/step-lambda.ts';
 
 /** The settings that are bundled with the first function of that step below `scope`. */
 export function readStepSettings(scope: IConstruct, stepName: string): unknown {

@@ -1,8 +1,8 @@
 import { once } from 'node:events';
 import { writeSync } from 'node:fs';
 import { parentPort, workerData } from 'node:worker_threads';
-import { startThread } from '../../src/io/threads/thread.ts';
-import { callAddon } from '../../src/io/threads/thread-guard.ts';
+import { startThread } from '#io/threads/thread.ts';
+import { callAddon } from '#io/threads/thread-guard.ts';
 
 // Starts a thread, and ends it during a call in the way that the argument names.
 const startSelf = (isParent: boolean) => startThread(import.meta.filename, { workerData: isParent });

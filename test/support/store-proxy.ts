@@ -4,7 +4,7 @@ import { existsSync } from 'node:fs';
 import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { reserveFreePorts } from '../../src/io/process/supervised-program.ts';
+import { reserveFreePorts } from '#io/process/supervised-program.ts';
 import { stopProcess, waitForServer } from './emulators/versitygw.ts';
 
 const PROGRAM = existsSync('/usr/sbin/nginx') ? '/usr/sbin/nginx' : 'nginx';

@@ -1,8 +1,8 @@
-import { NodeName } from '../../src/core/names.ts';
-import type { RecordedSchedule } from '../../src/core/time/recorded-schedule.ts';
-import { toSlot } from '../../src/core/time/schedule.ts';
-import { serveOnce } from '../../src/features/serve/serve.ts';
-import type { ProgressEvent } from '../../src/features/shared/context.ts';
+import { NodeName } from '#core/names.ts';
+import type { RecordedSchedule } from '#core/time/recorded-schedule.ts';
+import { toSlot } from '#core/time/schedule.ts';
+import { serveOnce } from '#features/serve/serve.ts';
+import type { ProgressEvent } from '#features/shared/context.ts';
 import { runToyBackup } from './sets/toy-sets.ts';
 import { BACKED_UP_AT, SET_NODE, useStatusFolder } from './status-folder.ts';
 

@@ -1,5 +1,5 @@
-import type { Clock } from '../../src/core/ports.ts';
-import type { Timer } from '../../src/vault/members/idle-timeout.ts';
+import type { Clock } from '#core/ports.ts';
+import type { Timer } from '#vault/members/idle-timeout.ts';
 
 /** A virtual clock. `drive` jumps to the next timer whenever nothing else is left to run. */
 export class VirtualTime implements Timer {

@@ -5,16 +5,16 @@
 
 import { Duration } from 'aws-cdk-lib';
 import type { Construct } from 'constructs';
-import { memberApi } from '../../lambdas/member-api/contract.ts';
-import type { planWaves } from '../../lambdas/plan-waves/contract.ts';
-import { pollCapture } from '../../lambdas/poll-capture/contract.ts';
-import type { BackupSteps } from '../../lib/sets/backup-steps.ts';
-import { createStateRefs, executionId } from '../../lib/steps/state-ref.ts';
-import { StepLambda } from '../../lib/steps/step-lambda.ts';
-import { PredecessorNotEnded } from '../../src/core/sets/receipts.ts';
-import type { Run } from '../../src/core/sets/run.ts';
-import type { OutputsOf } from '../../src/core/step.ts';
-import { VaultUnavailable } from '../../src/core/vault.ts';
+import { PredecessorNotEnded } from '#core/sets/receipts.ts';
+import type { Run } from '#core/sets/run.ts';
+import type { OutputsOf } from '#core/step.ts';
+import { VaultUnavailable } from '#core/vault.ts';
+import { memberApi } from '#lambdas/member-api/contract.ts';
+import type { planWaves } from '#lambdas/plan-waves/contract.ts';
+import { pollCapture } from '#lambdas/poll-capture/contract.ts';
+import type { BackupSteps } from '#lib/sets/backup-steps.ts';
+import { createStateRefs, executionId } from '#lib/steps/state-ref.ts';
+import { StepLambda } from '#lib/steps/step-lambda.ts';
 
 interface RunState extends OutputsOf<typeof planWaves | BackupSteps['claimSlot']['step']> {
   readonly run: Run;

@@ -1,6 +1,6 @@
 import { beforeAll, describe, expect, test } from '@jest/globals';
-import { createConsoleApp } from '../../src/web/app.ts';
-import { createLinkSignIn } from '../../src/web/link-sign-in.ts';
+import { createConsoleApp } from '#web/app.ts';
+import { createLinkSignIn } from '#web/link-sign-in.ts';
 import { openToyConsole } from '../support/console/service.ts';
 import { buildToyVault, type ToyVault } from '../support/console/toy-vault.ts';
 

@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
-import { openVaultConsole } from '../../src/features/console/vault-console.ts';
+import { openVaultConsole } from '#features/console/vault-console.ts';
 import { type ChainCli, startChainCli } from '../support/chain/cli.ts';
 import { loadTestContext } from '../support/context.ts';
 

@@ -1,6 +1,6 @@
 import { expect, test } from '@jest/globals';
-import { Action } from '../../src/features/console/contract.ts';
-import { toConsoleAction } from '../../src/web/page/findings.ts';
+import { Action } from '#features/console/contract.ts';
+import { toConsoleAction } from '#web/page/findings.ts';
 
 test.each(['verify a/7', 'backup --node a', 'restore test --node a', 'deliver --member a', 'members resume a'])(
   '`%s` is a button',

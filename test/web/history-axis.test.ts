@@ -1,5 +1,5 @@
 import { expect, test } from '@jest/globals';
-import { createHistoryAxis } from '../../src/web/page/history-axis.ts';
+import { createHistoryAxis } from '#web/page/history-axis.ts';
 
 const toRange = (after: number, to: number) => ({ after: String(after), to: String(to), first: 'a/1', last: 'a/2' });
 

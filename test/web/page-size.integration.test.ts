@@ -1,7 +1,7 @@
 import { gzipSync } from 'node:zlib';
 import { expect, test } from '@jest/globals';
 import { build } from 'esbuild';
-import { getPageBundleOptions } from '../../scripts/build.ts';
+import { getPageBundleOptions } from '#scripts/build.ts';
 
 test('the web console’s page is at most 100 kB gzipped', async () => {
   const { outputFiles } = await build({ ...getPageBundleOptions('page'), write: false });

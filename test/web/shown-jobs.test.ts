@@ -1,6 +1,6 @@
 import { expect, test } from '@jest/globals';
-import type { ActionJson } from '../../src/features/console/contract.ts';
-import { isSuperseded, type ShownJob } from '../../src/web/page/shown-jobs.ts';
+import type { ActionJson } from '#features/console/contract.ts';
+import { isSuperseded, type ShownJob } from '#web/page/shown-jobs.ts';
 
 const start = (id: string, action: ActionJson): ShownJob => ({ id, action, title: id, progress: null, outcome: null });
 

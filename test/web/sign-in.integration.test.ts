@@ -1,8 +1,8 @@
 import { afterAll, afterEach, beforeAll, describe, expect, test } from '@jest/globals';
-import { ConsoleConfig } from '../../src/config/sections/console.ts';
-import { createIdentityProvider } from '../../src/features/console/people.ts';
-import { createConsoleApp } from '../../src/web/app.ts';
-import { createOidcSignIn } from '../../src/web/oidc-sign-in.ts';
+import { ConsoleConfig } from '#config/sections/console.ts';
+import { createIdentityProvider } from '#features/console/people.ts';
+import { createConsoleApp } from '#web/app.ts';
+import { createOidcSignIn } from '#web/oidc-sign-in.ts';
 import { createTokenKey, startProvider, type TestProvider } from '../support/console/provider.ts';
 import { openToyConsole } from '../support/console/service.ts';
 import { buildToyVault, type ToyVault } from '../support/console/toy-vault.ts';

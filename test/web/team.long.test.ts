@@ -3,7 +3,7 @@ import { mkdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import type { Page } from 'playwright-core';
-import { reserveFreePorts } from '../../src/io/process/supervised-program.ts';
+import { reserveFreePorts } from '#io/process/supervised-program.ts';
 import { findAccessibilityViolations, openBlankPage } from '../support/console/browser.ts';
 import { type Consortium, startConsortium } from '../support/console/consortium.ts';
 import { describeWithChromium } from '../support/console/describe.ts';

@@ -1,9 +1,9 @@
 import { describe, expect, test } from '@jest/globals';
-import { toAssessment } from '../../src/core/checks/assessment.ts';
-import { listProblems, listProblemsOf } from '../../src/core/checks/problems.ts';
-import { type ProblemFinding, toFailFinding, toWarnFinding } from '../../src/core/checks/results.ts';
-import { abbreviate } from '../../src/web/page/format.ts';
-import { describeMissingScheduler, explainNodeState } from '../../src/web/page/verdict.ts';
+import { toAssessment } from '#core/checks/assessment.ts';
+import { listProblems, listProblemsOf } from '#core/checks/problems.ts';
+import { type ProblemFinding, toFailFinding, toWarnFinding } from '#core/checks/results.ts';
+import { abbreviate } from '#web/page/format.ts';
+import { describeMissingScheduler, explainNodeState } from '#web/page/verdict.ts';
 
 const now = new Date('2026-11-03T00:00:00Z');
 

@@ -1,6 +1,6 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import type { ThrowawayPostgres } from '../../../src/io/postgres/servers/server.ts';
+import type { ThrowawayPostgres } from '#io/postgres/servers/server.ts';
 import { computeMedian, measureInterleaved } from '../rounds.ts';
 import { chooseSize } from '../size.ts';
 

@@ -1,6 +1,6 @@
 import { rmSync } from 'node:fs';
 import pg from 'pg';
-import { startStandby } from '../../../test/support/postgres/standby.ts';
+import { startStandby } from '#test/support/postgres/standby.ts';
 import { measureCommand } from '../measure-command.ts';
 import { computeMedian } from '../rounds.ts';
 import { type Costs, compareVariants, measureCosts } from './costs.ts';

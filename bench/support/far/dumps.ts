@@ -2,7 +2,7 @@ import { execFileSync } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { mkdirSync, rmSync, statSync } from 'node:fs';
 import { join } from 'node:path';
-import { startThrowawayPostgres } from '../../../src/io/postgres/servers/server.ts';
+import { startThrowawayPostgres } from '#io/postgres/servers/server.ts';
 import { describeRestartableNode, fillCantonDatabase, writeParticipantConfig } from '../canton-database.ts';
 import { findDump } from '../dumps/participant.ts';
 import { measureCommand } from '../measure-command.ts';

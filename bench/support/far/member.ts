@@ -1,8 +1,8 @@
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { createKeccak256 } from '../../../src/protocols/ethereum/blocks/keccak.ts';
-import { startFakeEthereumNode } from '../../../test/fakes/chain/ethereum-node.ts';
-import { NETWORK } from '../../../test/support/growth/long-histories.ts';
+import { createKeccak256 } from '#protocols/ethereum/blocks/keccak.ts';
+import { startFakeEthereumNode } from '#test/fakes/chain/ethereum-node.ts';
+import { NETWORK } from '#test/support/growth/long-histories.ts';
 import { measureCommand } from '../measure-command.ts';
 import { generateSealedBlocks } from '../sealed-blocks.ts';
 import { describeChainNode, keys, runCli, writeConfig } from '../sites.ts';

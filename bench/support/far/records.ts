@@ -1,7 +1,7 @@
 import { join } from 'node:path';
-import { reserveFreePorts } from '../../../src/io/process/supervised-program.ts';
-import { CountingVault } from '../../../test/fakes/counting-vault.ts';
-import { listTimesUpTo, writeToyBackups } from '../../../test/support/growth/long-histories.ts';
+import { reserveFreePorts } from '#io/process/supervised-program.ts';
+import { CountingVault } from '#test/fakes/counting-vault.ts';
+import { listTimesUpTo, writeToyBackups } from '#test/support/growth/long-histories.ts';
 import { measureSeconds } from '../rounds.ts';
 import { getLastSlot, keys, runCli, writeConfig, writeFolderSite } from '../sites.ts';
 import { chooseSize } from '../size.ts';

@@ -3,7 +3,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { type LockingServer, startLockingServer } from '../../../test/support/emulators/locked-bucket.ts';
+import { type LockingServer, startLockingServer } from '#test/support/emulators/locked-bucket.ts';
 import type { BenchResult } from '../../result.ts';
 import { type FarProxy, startFarProxy } from './proxy.ts';
 

@@ -2,9 +2,9 @@ import { createHash } from 'node:crypto';
 import { closeSync, mkdirSync, openSync, writeFileSync, writeSync } from 'node:fs';
 import { join } from 'node:path';
 import { gzipSync } from 'node:zlib';
-import { formatLsn } from '../../../src/core/restore/lsn.ts';
-import { formatSegmentName } from '../../../src/io/postgres/wal/timelines.ts';
-import { buildSegment } from '../../../test/support/postgres/fake-backrest.ts';
+import { formatLsn } from '#core/restore/lsn.ts';
+import { formatSegmentName } from '#io/postgres/wal/timelines.ts';
+import { buildSegment } from '#test/support/postgres/fake-backrest.ts';
 
 const SEGMENT_BYTES = 16 * 2 ** 20;
 const PER_FOLDER = 256;

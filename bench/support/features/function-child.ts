@@ -1,21 +1,21 @@
-import { run as claimSlot } from '../../../lambdas/claim-slot/run.ts';
-import { run as listMembers } from '../../../lambdas/list-members/run.ts';
-import { run as readBack } from '../../../lambdas/read-back/run.ts';
-import { run as retainNode } from '../../../lambdas/retain-node/run.ts';
-import { run as watchdog } from '../../../lambdas/watchdog/run.ts';
-import { run as writeReport } from '../../../lambdas/write-report/run.ts';
-import { type BucketAddress, createS3ClientAndVaultOptions } from '../../../src/aws/open.ts';
-import { createS3Janitor, createS3Vault } from '../../../src/aws/s3/vault.ts';
-import type { WatchedNode } from '../../../src/core/checks/watched-node.ts';
-import { NodeName } from '../../../src/core/names.ts';
-import type { Journal } from '../../../src/core/ports.ts';
-import type { ReportPolicy } from '../../../src/core/reports/report.ts';
-import type { RetentionPolicy } from '../../../src/core/sets/retention-policy.ts';
-import { RunRequest } from '../../../src/core/sets/run.ts';
-import { createKeyFileSigner } from '../../../src/local/keys/key-file-signer.ts';
-import { getProtocol } from '../../../src/protocols/registry.ts';
-import { withRequestLimit } from '../../../src/vault/access/request-limit.ts';
-import { createCachedRetainedSetsReader } from '../../../src/vault/rotation/retained-sets.ts';
+import { type BucketAddress, createS3ClientAndVaultOptions } from '#aws/open.ts';
+import { createS3Janitor, createS3Vault } from '#aws/s3/vault.ts';
+import type { WatchedNode } from '#core/checks/watched-node.ts';
+import { NodeName } from '#core/names.ts';
+import type { Journal } from '#core/ports.ts';
+import type { ReportPolicy } from '#core/reports/report.ts';
+import type { RetentionPolicy } from '#core/sets/retention-policy.ts';
+import { RunRequest } from '#core/sets/run.ts';
+import { run as claimSlot } from '#lambdas/claim-slot/run.ts';
+import { run as listMembers } from '#lambdas/list-members/run.ts';
+import { run as readBack } from '#lambdas/read-back/run.ts';
+import { run as retainNode } from '#lambdas/retain-node/run.ts';
+import { run as watchdog } from '#lambdas/watchdog/run.ts';
+import { run as writeReport } from '#lambdas/write-report/run.ts';
+import { createKeyFileSigner } from '#local/keys/key-file-signer.ts';
+import { getProtocol } from '#protocols/registry.ts';
+import { withRequestLimit } from '#vault/access/request-limit.ts';
+import { createCachedRetainedSetsReader } from '#vault/rotation/retained-sets.ts';
 
 // Runs the work of one Lambda function on a real S3 client. It signs with a key file, and has no RDS or secrets.
 

@@ -1,17 +1,17 @@
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { deserialize, serialize } from 'node:v8';
-import { MemberId } from '../../../src/core/members/members.ts';
-import { toInstant } from '../../../src/core/names.ts';
-import { updateMember } from '../../../src/vault/members/members.ts';
-import { CountingVault } from '../../../test/fakes/counting-vault.ts';
+import { MemberId } from '#core/members/members.ts';
+import { toInstant } from '#core/names.ts';
+import { CountingVault } from '#test/fakes/counting-vault.ts';
 import {
   listTimesUpTo,
   NETWORK,
   recordReads,
   runRetention,
   writeToyBackups,
-} from '../../../test/support/growth/long-histories.ts';
+} from '#test/support/growth/long-histories.ts';
+import { updateMember } from '#vault/members/members.ts';
 import { buildChainHistory, getLastSlot, keys, TIME_ZONE } from '../sites.ts';
 import { chooseSize } from '../size.ts';
 

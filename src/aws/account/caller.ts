@@ -1,5 +1,5 @@
 import { GetCallerIdentityCommand } from '@aws-sdk/client-sts';
-import { defineError } from '../../core/errors.ts';
+import { defineError } from '#core/errors.ts';
 import { createStsClient } from '../clients/assumed-role.ts';
 import { callAws } from '../clients/translate-error.ts';
 

@@ -1,5 +1,5 @@
 import { CloudWatchClient, type CloudWatchClientConfig, GetDashboardCommand } from '@aws-sdk/client-cloudwatch';
-import { defineError } from '../../core/errors.ts';
+import { defineError } from '#core/errors.ts';
 import { createAwsClient } from '../clients/create-client.ts';
 import { buildClientOptions } from '../clients/request-handler.ts';
 import { translateAwsError } from '../clients/translate-error.ts';

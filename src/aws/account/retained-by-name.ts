@@ -1,7 +1,7 @@
 import { type KMSClient, ListResourceTagsCommand, paginateListKeys } from '@aws-sdk/client-kms';
 import { ListBucketsCommand } from '@aws-sdk/client-s3';
-import { getSecondVaultKeyAlias } from '../../core/aws/deployed-names.ts';
-import { getErrorMessage, ignoreError } from '../../core/errors.ts';
+import { getSecondVaultKeyAlias } from '#core/aws/deployed-names.ts';
+import { getErrorMessage, ignoreError } from '#core/errors.ts';
 import { createStsClient } from '../clients/assumed-role.ts';
 import { describeKey, tryResolveKeyAliasToArn } from '../kms/key-states.ts';
 import { callKms, KmsKeyUnusable } from '../kms/kms-errors.ts';

@@ -3,9 +3,9 @@ import { GetBucketEncryptionCommand, GetBucketLoggingCommand } from '@aws-sdk/cl
 import { paginateListSecrets, type SecretListEntry, SecretsManagerClient } from '@aws-sdk/client-secrets-manager';
 import { SFNClient } from '@aws-sdk/client-sfn';
 import { GetCallerIdentityCommand } from '@aws-sdk/client-sts';
-import { getKeyAlias } from '../../core/aws/deployed-names.ts';
-import { KEY_ARN } from '../../core/aws/partitions.ts';
-import { defineError } from '../../core/errors.ts';
+import { getKeyAlias } from '#core/aws/deployed-names.ts';
+import { KEY_ARN } from '#core/aws/partitions.ts';
+import { defineError } from '#core/errors.ts';
 import { createStsClient } from '../clients/assumed-role.ts';
 import { createAwsClient } from '../clients/create-client.ts';
 import { buildClientOptions } from '../clients/request-handler.ts';

@@ -1,5 +1,5 @@
 import { GetRoleCommand, type IAMClient } from '@aws-sdk/client-iam';
-import { defineError } from '../../core/errors.ts';
+import { defineError } from '#core/errors.ts';
 import { callAws, type ErrorRules, MISSING_PERMISSION_REMEDY } from '../clients/translate-error.ts';
 
 /** IAM returned an error, so it is unknown whether the role exists. */

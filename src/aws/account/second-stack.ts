@@ -6,8 +6,8 @@ import {
   waitUntilStackDeleteComplete,
 } from '@aws-sdk/client-cloudformation';
 import { AlreadyExistsException, CreateAliasCommand, type KMSClient } from '@aws-sdk/client-kms';
-import { getNewVaultAlias } from '../../core/aws/deployed-names.ts';
-import { defineError, ignoreError } from '../../core/errors.ts';
+import { getNewVaultAlias } from '#core/aws/deployed-names.ts';
+import { defineError, ignoreError } from '#core/errors.ts';
 import { createAwsClient } from '../clients/create-client.ts';
 import { buildClientOptions } from '../clients/request-handler.ts';
 import { translateAwsError } from '../clients/translate-error.ts';

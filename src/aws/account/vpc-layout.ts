@@ -9,7 +9,7 @@ import {
   type RouteTable,
   type VpcEndpoint,
 } from '@aws-sdk/client-ec2';
-import type { DescribedSubnet, VpcLayout } from '../../core/aws/vpc-routes.ts';
+import type { DescribedSubnet, VpcLayout } from '#core/aws/vpc-routes.ts';
 import { createEc2Deps } from '../volumes/deps.ts';
 
 const HTTPS_PORT = 443;

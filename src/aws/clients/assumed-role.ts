@@ -1,6 +1,6 @@
 import { AssumeRoleCommand, type AssumeRoleCommandOutput, STSClient } from '@aws-sdk/client-sts';
-import { SecondAccountRefused } from '../../core/copies/copies.ts';
-import { RdsUnavailable } from '../../core/snapshots/rds.ts';
+import { SecondAccountRefused } from '#core/copies/copies.ts';
+import { RdsUnavailable } from '#core/snapshots/rds.ts';
 import { createAwsClient } from './create-client.ts';
 import { buildClientOptions } from './request-handler.ts';
 import { callAws, type ErrorRules } from './translate-error.ts';

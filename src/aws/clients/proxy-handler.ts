@@ -1,7 +1,7 @@
 import { isNativeError } from 'node:util/types';
 import { NodeHttpHandler, type NodeHttpHandlerOptions } from '@smithy/node-http-handler';
-import { setProcessProxy } from '../../io/http/process-proxy.ts';
-import { type Proxy, readProxySettings, stripUrlCredentials } from '../../io/http/proxy.ts';
+import { setProcessProxy } from '#io/http/process-proxy.ts';
+import { type Proxy, readProxySettings, stripUrlCredentials } from '#io/http/proxy.ts';
 
 /** Sends all HTTP calls of this process through the proxy in its environment, if there is one. */
 export function configureProxyFromEnv(env: NodeJS.ProcessEnv): void {

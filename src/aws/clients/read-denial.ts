@@ -1,4 +1,4 @@
-import { type Denial, POLICY_KINDS } from '../../core/aws/denial.ts';
+import { type Denial, POLICY_KINDS } from '#core/aws/denial.ts';
 
 // The formats are in "Troubleshoot access denied error messages" (IAM User Guide) and "Troubleshoot access denied
 // (403 Forbidden) errors" (S3 User Guide). S3 quotes the resource, and introduces a policy's ARN differently.

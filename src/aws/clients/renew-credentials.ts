@@ -1,5 +1,5 @@
 import type { S3Client } from '@aws-sdk/client-s3';
-import { listErrorCodes } from '../../io/async/outages.ts';
+import { listErrorCodes } from '#io/async/outages.ts';
 
 /** Without this option of a client, the SDK reads the credentials file once for the whole process. */
 export const REREAD_PROFILES = { ignoreCache: true } as const;

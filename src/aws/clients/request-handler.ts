@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { createSecureContext, getCACertificates, type SecureContext } from 'node:tls';
-import { getProcessProxy } from '../../io/http/process-proxy.ts';
+import { getProcessProxy } from '#io/http/process-proxy.ts';
 
 /** Without a limit, a call from a subnet that has no route to the service waits for minutes. */
 const CONNECT_MS = 5_000;

@@ -1,7 +1,7 @@
 import { isNativeError } from 'node:util/types';
-import { adviseOnDenial, type Denial } from '../../core/aws/denial.ts';
-import { getErrorCode, LedgerholdError } from '../../core/errors.ts';
-import { toPrintableLine } from '../../core/text/printable.ts';
+import { adviseOnDenial, type Denial } from '#core/aws/denial.ts';
+import { getErrorCode, LedgerholdError } from '#core/errors.ts';
+import { toPrintableLine } from '#core/text/printable.ts';
 import { formatDenial, readDenial } from './read-denial.ts';
 import { redactAwsMessage } from './redact.ts';
 

@@ -1,7 +1,7 @@
 import { InvokeCommand, LambdaClient } from '@aws-sdk/client-lambda';
 import * as z from 'zod';
-import { tryParseJson } from '../../core/parsing/json.ts';
-import { CopyNotRemoved, type DatabaseCopy } from '../../core/restore/database-copy.ts';
+import { tryParseJson } from '#core/parsing/json.ts';
+import { CopyNotRemoved, type DatabaseCopy } from '#core/restore/database-copy.ts';
 import { createAwsClient } from '../clients/create-client.ts';
 import { buildClientOptions } from '../clients/request-handler.ts';
 import { callAws } from '../clients/translate-error.ts';

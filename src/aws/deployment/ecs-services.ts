@@ -13,7 +13,7 @@ import {
   UntagResourceCommand,
   UpdateServiceCommand,
 } from '@aws-sdk/client-ecs';
-import { ECS_STOP_TAG, type EcsServices } from '../../core/restore/deployments.ts';
+import { ECS_STOP_TAG, type EcsServices } from '#core/restore/deployments.ts';
 import { createAwsClient } from '../clients/create-client.ts';
 import { REREAD_PROFILES, withRenewedCredentials } from '../clients/renew-credentials.ts';
 import { buildClientOptions } from '../clients/request-handler.ts';

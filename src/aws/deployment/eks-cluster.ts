@@ -1,7 +1,7 @@
 import { DescribeClusterCommand, EKSClient } from '@aws-sdk/client-eks';
 import { SignatureV4 } from '@smithy/signature-v4';
-import { ClusterRefused, ClusterUnavailable } from '../../core/restore/workloads.ts';
-import type { ClusterEndpoint } from '../../io/kubernetes/https-api.ts';
+import { ClusterRefused, ClusterUnavailable } from '#core/restore/workloads.ts';
+import type { ClusterEndpoint } from '#io/kubernetes/https-api.ts';
 import { createAwsClient } from '../clients/create-client.ts';
 import { buildClientOptions } from '../clients/request-handler.ts';
 import { callAws, type ErrorRules, MISSING_PERMISSION_REMEDY } from '../clients/translate-error.ts';

@@ -1,6 +1,6 @@
 import { LambdaClient } from '@aws-sdk/client-lambda';
 import * as z from 'zod';
-import type { EksRequest, EksScope } from '../../core/restore/eks-function.ts';
+import type { EksRequest, EksScope } from '#core/restore/eks-function.ts';
 import {
   ClusterRefused,
   ClusterUnavailable,
@@ -8,8 +8,8 @@ import {
   WorkloadAccess,
   WorkloadState,
   type Workloads,
-} from '../../core/restore/workloads.ts';
-import { withRetry } from '../../io/async/retry.ts';
+} from '#core/restore/workloads.ts';
+import { withRetry } from '#io/async/retry.ts';
 import { createAwsClient } from '../clients/create-client.ts';
 import { buildClientOptions } from '../clients/request-handler.ts';
 import { invokeFunction, type StackFunction } from './invoke-function.ts';

@@ -12,7 +12,7 @@ import {
   type SFNClientConfig,
   StartExecutionCommand,
 } from '@aws-sdk/client-sfn';
-import { getNamePrefix } from '../../core/aws/deployed-names.ts';
+import { getNamePrefix } from '#core/aws/deployed-names.ts';
 import {
   type AwsEnvironment,
   buildStateMachineArn,
@@ -23,8 +23,8 @@ import {
   NotDeployed,
   StepFunctionsRefused,
   StepFunctionsUnavailable,
-} from '../../core/aws/executions.ts';
-import { tryParseJson } from '../../core/parsing/json.ts';
+} from '#core/aws/executions.ts';
+import { tryParseJson } from '#core/parsing/json.ts';
 import { createAwsClient } from '../clients/create-client.ts';
 import { buildClientOptions } from '../clients/request-handler.ts';
 import { type AwsFailure, callAws } from '../clients/translate-error.ts';

@@ -1,10 +1,10 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { InvokeCommand, type LambdaClient } from '@aws-sdk/client-lambda';
 import * as z from 'zod';
-import { ProbeResponse } from '../../core/aws/probe.ts';
-import type { LedgerholdError } from '../../core/errors.ts';
-import { tryParseJson } from '../../core/parsing/json.ts';
-import { LAMBDA_PASSING_ERRORS } from '../../core/step.ts';
+import { ProbeResponse } from '#core/aws/probe.ts';
+import type { LedgerholdError } from '#core/errors.ts';
+import { tryParseJson } from '#core/parsing/json.ts';
+import { LAMBDA_PASSING_ERRORS } from '#core/step.ts';
 import { type AwsFailure, getAwsErrorCode, translateAwsError } from '../clients/translate-error.ts';
 
 /** A function of the stack that answers with a `ProbeResponse`. */

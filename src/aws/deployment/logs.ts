@@ -1,6 +1,6 @@
 import { CloudWatchLogsClient, paginateFilterLogEvents } from '@aws-sdk/client-cloudwatch-logs';
-import { defineError } from '../../core/errors.ts';
-import { tryParseJson } from '../../core/parsing/json.ts';
+import { defineError } from '#core/errors.ts';
+import { tryParseJson } from '#core/parsing/json.ts';
 import { createAwsClient } from '../clients/create-client.ts';
 import { callAws, type ErrorRules } from '../clients/translate-error.ts';
 

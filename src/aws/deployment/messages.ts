@@ -1,6 +1,6 @@
 import { PublishCommand, paginateListSubscriptionsByTopic, SNSClient } from '@aws-sdk/client-sns';
-import type { MessageTopic } from '../../core/checks/messages.ts';
-import { defineError } from '../../core/errors.ts';
+import type { MessageTopic } from '#core/checks/messages.ts';
+import { defineError } from '#core/errors.ts';
 import { createAwsClient } from '../clients/create-client.ts';
 import { callAws, type ErrorRules } from '../clients/translate-error.ts';
 

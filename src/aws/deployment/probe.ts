@@ -7,8 +7,8 @@ import {
   ProbeRefused,
   type ProbeResponse,
   ProbeUnavailable,
-} from '../../core/aws/probe.ts';
-import { sha256 } from '../../io/crypto/digest.ts';
+} from '#core/aws/probe.ts';
+import { sha256 } from '#io/crypto/digest.ts';
 import {
   DatabaseNotReadable,
   DatabaseUnavailable,
@@ -17,7 +17,7 @@ import {
   ServerNotVerified,
   TableLocked,
   WrongPassword,
-} from '../../io/postgres/errors.ts';
+} from '#io/postgres/errors.ts';
 import { createAwsClient } from '../clients/create-client.ts';
 import { buildClientOptions } from '../clients/request-handler.ts';
 import { invokeFunction, type StackFunction } from './invoke-function.ts';

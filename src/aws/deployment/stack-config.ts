@@ -1,6 +1,6 @@
 import { CloudFormationClient, DescribeStacksCommand, GetTemplateCommand } from '@aws-sdk/client-cloudformation';
-import { CONFIG_OUTPUT, isTokenSecretName } from '../../core/aws/deployed-names.ts';
-import { defineError } from '../../core/errors.ts';
+import { CONFIG_OUTPUT, isTokenSecretName } from '#core/aws/deployed-names.ts';
+import { defineError } from '#core/errors.ts';
 import { createAwsClient } from '../clients/create-client.ts';
 import { buildClientOptions } from '../clients/request-handler.ts';
 import { callAws, type ErrorRules, translateAwsError } from '../clients/translate-error.ts';

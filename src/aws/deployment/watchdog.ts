@@ -1,8 +1,8 @@
 import { InvokeCommand, LambdaClient } from '@aws-sdk/client-lambda';
 import * as z from 'zod';
-import { MessageTest, WATCHDOG_OUTPUT } from '../../core/checks/messages.ts';
-import { defineError } from '../../core/errors.ts';
-import { tryParseJson } from '../../core/parsing/json.ts';
+import { MessageTest, WATCHDOG_OUTPUT } from '#core/checks/messages.ts';
+import { defineError } from '#core/errors.ts';
+import { tryParseJson } from '#core/parsing/json.ts';
 import { createAwsClient } from '../clients/create-client.ts';
 import { buildClientOptions } from '../clients/request-handler.ts';
 import { callAws, type ErrorRules } from '../clients/translate-error.ts';

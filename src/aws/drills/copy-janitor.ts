@@ -1,7 +1,7 @@
 import type { RDSClient, Tag } from '@aws-sdk/client-rds';
 import { DeleteSecretCommand, type SecretsManagerClient } from '@aws-sdk/client-secrets-manager';
-import { COPY_TAG, type CopyJanitor } from '../../core/restore/database-copy.ts';
-import { isInFuture } from '../../core/time/future.ts';
+import { COPY_TAG, type CopyJanitor } from '#core/restore/database-copy.ts';
+import { isInFuture } from '#core/time/future.ts';
 import { callSecretsManager } from '../secrets/secrets-errors.ts';
 import { toTagRecord } from '../snapshots/describe.ts';
 import { callRds } from '../snapshots/errors.ts';

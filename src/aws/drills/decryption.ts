@@ -1,6 +1,6 @@
 import { KMSClient } from '@aws-sdk/client-kms';
-import { BackupKeyGone } from '../../core/drills/ports.ts';
-import type { ByteFilter } from '../../core/ports.ts';
+import { BackupKeyGone } from '#core/drills/ports.ts';
+import type { ByteFilter } from '#core/ports.ts';
 import { createAwsClient } from '../clients/create-client.ts';
 import { createDeployedDecryption } from '../kms/kms-age.ts';
 import { createKmsUnwrapper } from '../kms/kms-envelope.ts';

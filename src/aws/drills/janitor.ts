@@ -7,9 +7,9 @@ import {
   type RDSClient,
   type Tag,
 } from '@aws-sdk/client-rds';
-import { DRILL_PREFIX, isOwnOrExpiredDrillCopy } from '../../core/drills/copies.ts';
-import type { DrillJanitor } from '../../core/drills/ports.ts';
-import type { Clock } from '../../core/ports.ts';
+import { DRILL_PREFIX, isOwnOrExpiredDrillCopy } from '#core/drills/copies.ts';
+import type { DrillJanitor } from '#core/drills/ports.ts';
+import type { Clock } from '#core/ports.ts';
 import { toTagRecord } from '../snapshots/describe.ts';
 import { callRds, RdsRefused } from '../snapshots/errors.ts';
 

@@ -3,11 +3,11 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { InvokeCommand, type LambdaClient } from '@aws-sdk/client-lambda';
 import type { RDSClient } from '@aws-sdk/client-rds';
 import * as z from 'zod';
-import { CopyBusy, type CopyReader, CopyUnreadable } from '../../core/drills/ports.ts';
-import { type CopyQueryRequest, CopyQueryResult } from '../../core/drills/readings.ts';
-import { type FoundCopy, isBusyOrReady, type RdsTarget } from '../../core/restore/rds.ts';
-import { ANSWERING_STATUSES } from '../../core/snapshots/rds.ts';
-import { LAMBDA_PASSING_ERRORS } from '../../core/step.ts';
+import { CopyBusy, type CopyReader, CopyUnreadable } from '#core/drills/ports.ts';
+import { type CopyQueryRequest, CopyQueryResult } from '#core/drills/readings.ts';
+import { type FoundCopy, isBusyOrReady, type RdsTarget } from '#core/restore/rds.ts';
+import { ANSWERING_STATUSES } from '#core/snapshots/rds.ts';
+import { LAMBDA_PASSING_ERRORS } from '#core/step.ts';
 import { translateAwsError } from '../clients/translate-error.ts';
 import { createSnapshotRestorer } from '../snapshots/restores.ts';
 

@@ -1,8 +1,8 @@
 import { DescribeKeyCommand, KMSClient, type KMSClientConfig } from '@aws-sdk/client-kms';
-import { findDenial, isLimitOnCaller } from '../../core/aws/denial.ts';
-import { type KmsKeyStatus, KmsUnavailable } from '../../core/aws/kms.ts';
-import { ignoreError } from '../../core/errors.ts';
-import { memoize } from '../../io/async/memoize.ts';
+import { findDenial, isLimitOnCaller } from '#core/aws/denial.ts';
+import { type KmsKeyStatus, KmsUnavailable } from '#core/aws/kms.ts';
+import { ignoreError } from '#core/errors.ts';
+import { memoize } from '#io/async/memoize.ts';
 import { parseArnRegion } from '../clients/arn-client.ts';
 import { createAwsClient } from '../clients/create-client.ts';
 import { callKms, KmsKeyUnusable } from './kms-errors.ts';

@@ -1,8 +1,8 @@
 import type { KMSClient } from '@aws-sdk/client-kms';
 import { Stanza } from 'age-encryption';
-import type { ByteFilter, Encryption } from '../../core/ports.ts';
-import { createAgeEncryption, decryptWithCustomIdentity, encryptToRecipients } from '../../io/crypto/age.ts';
-import { peekHead, readAllBytes, toByteStream } from '../../io/streams/chunks.ts';
+import type { ByteFilter, Encryption } from '#core/ports.ts';
+import { createAgeEncryption, decryptWithCustomIdentity, encryptToRecipients } from '#io/crypto/age.ts';
+import { peekHead, readAllBytes, toByteStream } from '#io/streams/chunks.ts';
 import { createEnvelopeDecryption, createKmsEncryption, type UnwrapKey } from './kms-envelope.ts';
 
 /** The age stanza whose body is the file key in a KMS envelope (`spec/formats/kms-envelope-v1.md`). */

@@ -1,19 +1,19 @@
 import { createHash } from 'node:crypto';
 import { DecryptCommand, GenerateDataKeyCommand, type KMSClient } from '@aws-sdk/client-kms';
 import * as z from 'zod';
-import { toCanonicalBytes } from '../../core/canonical.ts';
-import { defineError } from '../../core/errors.ts';
-import { tryParseJson } from '../../core/parsing/json.ts';
-import { assertStorable, type SizeLimit } from '../../core/parsing/stored-limits.ts';
-import type { ByteFilter, Encryption } from '../../core/ports.ts';
+import { toCanonicalBytes } from '#core/canonical.ts';
+import { defineError } from '#core/errors.ts';
+import { tryParseJson } from '#core/parsing/json.ts';
+import { assertStorable, type SizeLimit } from '#core/parsing/stored-limits.ts';
+import type { ByteFilter, Encryption } from '#core/ports.ts';
 import {
   CHUNK_BYTES,
   decryptStream,
   encryptStream,
   KMS_ENVELOPE_MAGIC as MAGIC,
   type StreamKey,
-} from '../../io/crypto/sealed-stream.ts';
-import { splitOffHead } from '../../io/streams/chunks.ts';
+} from '#io/crypto/sealed-stream.ts';
+import { splitOffHead } from '#io/streams/chunks.ts';
 import { callKms, KmsKeyUnusable } from './kms-errors.ts';
 
 const HEADER_LIMIT: SizeLimit = {

@@ -1,5 +1,5 @@
-import { KmsUnavailable } from '../../core/aws/kms.ts';
-import { LedgerholdError } from '../../core/errors.ts';
+import { KmsUnavailable } from '#core/aws/kms.ts';
+import { LedgerholdError } from '#core/errors.ts';
 import { callAws } from '../clients/translate-error.ts';
 
 /** Errors that a retry cannot fix: the key or the permissions must change first. */

@@ -1,7 +1,7 @@
 import { createHash, createPublicKey } from 'node:crypto';
 import { GetPublicKeyCommand, KMSClient, SignCommand } from '@aws-sdk/client-kms';
-import type { Signer } from '../../core/ports.ts';
-import { computeKeyFingerprint } from '../../io/crypto/signatures.ts';
+import type { Signer } from '#core/ports.ts';
+import { computeKeyFingerprint } from '#io/crypto/signatures.ts';
 import { createAwsClient } from '../clients/create-client.ts';
 import { callKms, KmsKeyUnusable } from './kms-errors.ts';
 

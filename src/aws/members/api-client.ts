@@ -2,10 +2,10 @@ import type { Readable } from 'node:stream';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { STSClient } from '@aws-sdk/client-sts';
 import { SignatureV4 } from '@smithy/signature-v4';
-import { REGION } from '../../core/aws/partitions.ts';
-import { getErrorMessage } from '../../core/errors.ts';
-import { MemberApiDenied, MemberApiUnreachable, type SendApiRequest } from '../../core/members/api-client.ts';
-import { tryParseJson } from '../../core/parsing/json.ts';
+import { REGION } from '#core/aws/partitions.ts';
+import { getErrorMessage } from '#core/errors.ts';
+import { MemberApiDenied, MemberApiUnreachable, type SendApiRequest } from '#core/members/api-client.ts';
+import { tryParseJson } from '#core/parsing/json.ts';
 import { createStsClient } from '../clients/assumed-role.ts';
 
 const REGION_IN_HOST = new RegExp(`\\.execute-api\\.(${REGION})\\.`);

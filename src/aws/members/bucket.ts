@@ -1,7 +1,7 @@
 import type { PutObjectOutput, S3Client } from '@aws-sdk/client-s3';
-import { validateSubmittedBucket } from '../../core/members/bucket-names.ts';
-import { type Deliverable, MemberRefused, type Stored } from '../../core/members/delivery.ts';
-import { assertValidKey } from '../../vault/layout/keys.ts';
+import { validateSubmittedBucket } from '#core/members/bucket-names.ts';
+import { type Deliverable, MemberRefused, type Stored } from '#core/members/delivery.ts';
+import { assertValidKey } from '#vault/layout/keys.ts';
 import type { S3VaultOptions } from '../s3/bucket.ts';
 import { type BucketInfo, createWrongEncryptionKeyFault } from './faults.ts';
 

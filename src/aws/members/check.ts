@@ -4,12 +4,12 @@ import {
   DeleteObjectCommand,
   PutObjectCommand,
 } from '@aws-sdk/client-s3';
-import { validateSubmittedBucket } from '../../core/members/bucket-names.ts';
-import { type Deliverable, MemberRefused, MemberUnavailable, type Stored } from '../../core/members/delivery.ts';
-import type { MemberFault } from '../../core/members/members.ts';
-import { VaultUnavailable } from '../../core/vault.ts';
-import { sha256 } from '../../io/crypto/digest.ts';
-import { toByteStream } from '../../io/streams/chunks.ts';
+import { validateSubmittedBucket } from '#core/members/bucket-names.ts';
+import { type Deliverable, MemberRefused, MemberUnavailable, type Stored } from '#core/members/delivery.ts';
+import type { MemberFault } from '#core/members/members.ts';
+import { VaultUnavailable } from '#core/vault.ts';
+import { sha256 } from '#io/crypto/digest.ts';
+import { toByteStream } from '#io/streams/chunks.ts';
 import type { S3Bucket } from '../s3/bucket.ts';
 import { getHttpStatus } from '../s3/errors.ts';
 import {

@@ -1,8 +1,8 @@
 import { CreateMultipartUploadCommand, HeadObjectCommand, UploadPartCopyCommand } from '@aws-sdk/client-s3';
-import { HistoryDamaged } from '../../core/chain/chain.ts';
-import { type Deliverable, MemberUnavailable, type Stored } from '../../core/members/delivery.ts';
-import { formatBytes } from '../../core/text/format-bytes.ts';
-import { mapAbortable } from '../../io/async/map-concurrent.ts';
+import { HistoryDamaged } from '#core/chain/chain.ts';
+import { type Deliverable, MemberUnavailable, type Stored } from '#core/members/delivery.ts';
+import { formatBytes } from '#core/text/format-bytes.ts';
+import { mapAbortable } from '#io/async/map-concurrent.ts';
 import { type CopySource, getCopySourceParams, type S3Bucket, getObjectParams as sourceKey } from '../s3/bucket.ts';
 import { createColdError, isColdRefusal } from '../s3/cold.ts';
 import { callS3IgnoringError, getHttpStatus, hasErrorName } from '../s3/errors.ts';

@@ -1,7 +1,7 @@
 import type { S3Client } from '@aws-sdk/client-s3';
 import { AssumeRoleCommand, type STSClient } from '@aws-sdk/client-sts';
-import { buildViaServicePattern, parseArnPartition } from '../../core/aws/partitions.ts';
-import { DeliveryRoleUnusable } from '../../core/members/delivery.ts';
+import { buildViaServicePattern, parseArnPartition } from '#core/aws/partitions.ts';
+import { DeliveryRoleUnusable } from '#core/members/delivery.ts';
 import { type Credentials, extractCredentials } from '../clients/assumed-role.ts';
 import { callAws, type ErrorRules } from '../clients/translate-error.ts';
 import { createMemberS3Client } from '../s3/client.ts';

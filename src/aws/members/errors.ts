@@ -1,9 +1,9 @@
-import { isLimitOnCaller } from '../../core/aws/denial.ts';
-import { DeliveryRoleUnusable, MemberRefused, MemberUnavailable } from '../../core/members/delivery.ts';
-import type { MemberFault } from '../../core/members/members.ts';
-import { createPacer, type Pacer } from '../../io/async/pacer.ts';
-import { withRetry } from '../../io/async/retry.ts';
-import { GatewayAnswer } from '../../io/http/store-answers.ts';
+import { isLimitOnCaller } from '#core/aws/denial.ts';
+import { DeliveryRoleUnusable, MemberRefused, MemberUnavailable } from '#core/members/delivery.ts';
+import type { MemberFault } from '#core/members/members.ts';
+import { createPacer, type Pacer } from '#io/async/pacer.ts';
+import { withRetry } from '#io/async/retry.ts';
+import { GatewayAnswer } from '#io/http/store-answers.ts';
 import { readAwsFailure, translateAwsError } from '../clients/translate-error.ts';
 import { getHttpStatus, hasErrorName, isS3OrNetworkError } from '../s3/errors.ts';
 import type { MemberBucket } from './bucket.ts';

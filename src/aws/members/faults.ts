@@ -1,5 +1,5 @@
-import { EMPTIED } from '../../core/members/check-reports.ts';
-import type { MemberFault } from '../../core/members/members.ts';
+import { EMPTIED } from '#core/members/check-reports.ts';
+import type { MemberFault } from '#core/members/members.ts';
 
 /** A member's folder in its bucket. */
 export interface BucketInfo {

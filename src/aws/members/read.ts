@@ -1,6 +1,6 @@
 import { GetObjectCommand } from '@aws-sdk/client-s3';
-import { MemberRefused, MemberUnavailable } from '../../core/members/delivery.ts';
-import { sha256 } from '../../io/crypto/digest.ts';
+import { MemberRefused, MemberUnavailable } from '#core/members/delivery.ts';
+import { sha256 } from '#io/crypto/digest.ts';
 import { createS3BucketContext } from '../s3/bucket.ts';
 import { createColdError, isColdRefusal } from '../s3/cold.ts';
 import { getHttpStatus, hasErrorName } from '../s3/errors.ts';

@@ -1,6 +1,6 @@
 import { setTimeout } from 'node:timers/promises';
-import type { Deliverable, Destination } from '../../core/members/delivery.ts';
-import type { Clock } from '../../core/ports.ts';
+import type { Deliverable, Destination } from '#core/members/delivery.ts';
+import type { Clock } from '#core/ports.ts';
 import { createS3BucketContext } from '../s3/bucket.ts';
 import { assertValidBucketSettings, type MemberBucket, type RetryPacing, type S3DestinationOptions } from './bucket.ts';
 import { probeMemberBucketForFaults } from './check.ts';

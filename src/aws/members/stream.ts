@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto';
 import { Readable } from 'node:stream';
 import { CreateMultipartUploadCommand, PutObjectCommand, UploadPartCommand } from '@aws-sdk/client-s3';
-import { createChangedObjectError, type Deliverable, type Stored } from '../../core/members/delivery.ts';
+import { createChangedObjectError, type Deliverable, type Stored } from '#core/members/delivery.ts';
 import { withContentSha256 } from '../s3/content-sha256.ts';
 import { getHttpStatus } from '../s3/errors.ts';
 import { type UploadedPart, uploadBodyParts } from '../s3/multipart.ts';

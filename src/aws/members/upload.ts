@@ -5,7 +5,7 @@ import {
   type CompleteMultipartUploadCommandInput,
   type CreateMultipartUploadCommand,
 } from '@aws-sdk/client-s3';
-import type { Stored } from '../../core/members/delivery.ts';
+import type { Stored } from '#core/members/delivery.ts';
 import { getHttpStatus, hasErrorName } from '../s3/errors.ts';
 import { type MemberBucket, parseWriteResponse, requireRegisteredEncryption } from './bucket.ts';
 import { isRetryableS3Error, withS3Retry } from './errors.ts';

@@ -1,5 +1,5 @@
 import { GetBucketEncryptionCommand, HeadObjectCommand } from '@aws-sdk/client-s3';
-import { FORMAT_KEY } from '../../vault/layout/layout.ts';
+import { FORMAT_KEY } from '#vault/layout/layout.ts';
 import { createS3BucketContext, getObjectParams, type S3VaultOptions } from './bucket.ts';
 import { isDeniedOrUnsupported, translateS3Error } from './errors.ts';
 

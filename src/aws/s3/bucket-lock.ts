@@ -1,5 +1,5 @@
 import { GetObjectLockConfigurationCommand, type ObjectLockConfiguration } from '@aws-sdk/client-s3';
-import { VaultUnfit } from '../../core/vault.ts';
+import { VaultUnfit } from '#core/vault.ts';
 import { createS3BucketContext, type S3Bucket, type S3VaultOptions } from './bucket.ts';
 import { getHttpStatus, hasErrorName, translateS3Error } from './errors.ts';
 

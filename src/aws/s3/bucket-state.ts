@@ -4,7 +4,7 @@ import {
   GetObjectLockConfigurationCommand,
   HeadBucketCommand,
 } from '@aws-sdk/client-s3';
-import { appliesToVault, explainHarmfulRules } from '../../core/storage/lifecycle-rules.ts';
+import { appliesToVault, explainHarmfulRules } from '#core/storage/lifecycle-rules.ts';
 import { createS3BucketContext, type S3Bucket, type S3VaultOptions } from './bucket.ts';
 import {
   awaitS3AndTranslateErrors,

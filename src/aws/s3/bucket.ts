@@ -1,7 +1,7 @@
 import type { ObjectLockMode, S3Client } from '@aws-sdk/client-s3';
-import type { ServerSideEncryption } from '../../core/storage/server-side-encryption.ts';
-import { assertValidKey, assertValidPrefix } from '../../vault/layout/keys.ts';
-import { createRangeFallback, type RangeFallback } from '../../vault/transfer/range-fallback.ts';
+import type { ServerSideEncryption } from '#core/storage/server-side-encryption.ts';
+import { assertValidKey, assertValidPrefix } from '#vault/layout/keys.ts';
+import { createRangeFallback, type RangeFallback } from '#vault/transfer/range-fallback.ts';
 import { getUploadPartSize, type PartRange } from './part-sizes.ts';
 
 /** How long an object is locked against deletion and change. */

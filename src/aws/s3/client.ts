@@ -1,6 +1,6 @@
 import { S3Client, type S3ClientConfig } from '@aws-sdk/client-s3';
-import { retryDuringOutage } from '../../io/async/outages.ts';
-import { lookUpShared } from '../../io/http/shared-lookup.ts';
+import { retryDuringOutage } from '#io/async/outages.ts';
+import { lookUpShared } from '#io/http/shared-lookup.ts';
 import { createAwsClient } from '../clients/create-client.ts';
 import { REREAD_PROFILES, withRenewedCredentials } from '../clients/renew-credentials.ts';
 import { createProxyAwareRequestHandler, needsOwnAgent } from '../clients/request-handler.ts';

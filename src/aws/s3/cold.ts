@@ -1,8 +1,8 @@
 import { type _Object, HeadObjectCommand, type HeadObjectOutput } from '@aws-sdk/client-s3';
-import { describeCharge } from '../../core/storage/storage-classes.ts';
-import type { Thaw } from '../../core/storage/thaw.ts';
-import { quoteShellArg } from '../../core/text/shell-quote.ts';
-import { ColdObject, type StoredObject } from '../../core/vault.ts';
+import { describeCharge } from '#core/storage/storage-classes.ts';
+import type { Thaw } from '#core/storage/thaw.ts';
+import { quoteShellArg } from '#core/text/shell-quote.ts';
+import { ColdObject, type StoredObject } from '#core/vault.ts';
 import { getObjectParams, type S3Bucket } from './bucket.ts';
 import { getHttpStatus, hasErrorName, translateS3Error } from './errors.ts';
 

@@ -6,10 +6,10 @@ import {
   PutObjectCommand,
   UploadPartCommand,
 } from '@aws-sdk/client-s3';
-import { PASSED_KEY } from '../../core/storage/test-part.ts';
-import { VaultUnfit } from '../../core/vault.ts';
-import { isServerOutage } from '../../io/async/outages.ts';
-import { succeeds } from '../../io/async/succeeds.ts';
+import { PASSED_KEY } from '#core/storage/test-part.ts';
+import { VaultUnfit } from '#core/vault.ts';
+import { isServerOutage } from '#io/async/outages.ts';
+import { succeeds } from '#io/async/succeeds.ts';
 import { createS3BucketContext, getListPrefix, type S3Bucket, type S3VaultOptions } from './bucket.ts';
 import { getNewObjectParams, tryCommitConditionalWrite } from './commit.ts';
 import { awaitS3AndTranslateErrors, getHttpStatus, isS3OrNetworkError } from './errors.ts';

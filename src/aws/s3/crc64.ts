@@ -1,6 +1,6 @@
 import type { CompletedPart, UploadPartCommandOutput } from '@aws-sdk/client-s3';
-import { getErrorMessage } from '../../core/errors.ts';
-import { VaultUnfit } from '../../core/vault.ts';
+import { getErrorMessage } from '#core/errors.ts';
+import { VaultUnfit } from '#core/vault.ts';
 import type { S3VaultOptions } from './bucket.ts';
 import { getHttpStatus, hasErrorName } from './errors.ts';
 import { getUploadPartSize, MAX_PARTS } from './part-sizes.ts';

@@ -1,7 +1,7 @@
 import type { S3Client } from '@aws-sdk/client-s3';
-import { getErrorMessage } from '../../core/errors.ts';
-import { VaultUnavailable } from '../../core/vault.ts';
-import { listErrorCodes, retryDuringOutage } from '../../io/async/outages.ts';
+import { getErrorMessage } from '#core/errors.ts';
+import { VaultUnavailable } from '#core/vault.ts';
+import { listErrorCodes, retryDuringOutage } from '#io/async/outages.ts';
 
 type Environment = Readonly<Record<string, string | undefined>>;
 

@@ -1,12 +1,7 @@
-import { tryRead } from '../../core/errors.ts';
-import {
-  DEFAULT_LOCK,
-  type DefaultLocking,
-  type Renewal,
-  type RenewalRequest,
-} from '../../core/storage/object-lock.ts';
-import { VaultUnavailable } from '../../core/vault.ts';
-import { getLockDays } from '../../vault/layout/lock-periods.ts';
+import { tryRead } from '#core/errors.ts';
+import { DEFAULT_LOCK, type DefaultLocking, type Renewal, type RenewalRequest } from '#core/storage/object-lock.ts';
+import { VaultUnavailable } from '#core/vault.ts';
+import { getLockDays } from '#vault/layout/lock-periods.ts';
 import { createS3BucketContext, type ObjectLock, type S3VaultOptions } from './bucket.ts';
 import { BUCKET_LOCK_MAX_AGE_MS, createBucketLockReader } from './bucket-lock.ts';
 import { getHttpStatus } from './errors.ts';

@@ -1,6 +1,6 @@
 import { GetObjectCommand } from '@aws-sdk/client-s3';
 import { getSignedUrl } from '@aws-sdk/s3-request-presigner';
-import type { Downloads } from '../../core/ports.ts';
+import type { Downloads } from '#core/ports.ts';
 import { createS3BucketContext, getObjectParams, type S3VaultOptions } from './bucket.ts';
 
 /**

@@ -1,6 +1,6 @@
 import type { PutObjectRequest } from '@aws-sdk/client-s3';
-import { formatEncryption, getAlgorithm, getKmsKey } from '../../core/storage/server-side-encryption.ts';
-import { VaultUnavailable } from '../../core/vault.ts';
+import { formatEncryption, getAlgorithm, getKmsKey } from '#core/storage/server-side-encryption.ts';
+import { VaultUnavailable } from '#core/vault.ts';
 import type { S3Bucket } from './bucket.ts';
 import { hasErrorName, isDeniedOrUnsupported, translateS3Error } from './errors.ts';
 

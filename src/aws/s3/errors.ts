@@ -1,10 +1,10 @@
 import { types } from 'node:util';
-import { LedgerholdError } from '../../core/errors.ts';
-import { VaultUnavailable } from '../../core/vault.ts';
-import { isServerOutage } from '../../io/async/outages.ts';
-import { type ResponseHead } from '../../io/async/pushback.ts';
-import { findProxyProduct } from '../../io/http/gateway.ts';
-import { GatewayAnswer } from '../../io/http/store-answers.ts';
+import { LedgerholdError } from '#core/errors.ts';
+import { VaultUnavailable } from '#core/vault.ts';
+import { isServerOutage } from '#io/async/outages.ts';
+import { type ResponseHead } from '#io/async/pushback.ts';
+import { findProxyProduct } from '#io/http/gateway.ts';
+import { GatewayAnswer } from '#io/http/store-answers.ts';
 import { translateAwsError } from '../clients/translate-error.ts';
 import type { S3Bucket } from './bucket.ts';
 

@@ -8,9 +8,9 @@ import {
   paginateListParts,
   UploadPartCopyCommand,
 } from '@aws-sdk/client-s3';
-import { KeyTaken, NoSuchKey } from '../../core/vault.ts';
-import { mapAbortable } from '../../io/async/map-concurrent.ts';
-import type { LargeCopy } from '../../vault/copies/copy-object.ts';
+import { KeyTaken, NoSuchKey } from '#core/vault.ts';
+import { mapAbortable } from '#io/async/map-concurrent.ts';
+import type { LargeCopy } from '#vault/copies/copy-object.ts';
 import {
   type CopySource,
   createS3BucketContext,

@@ -1,18 +1,18 @@
 import { PutObjectRetentionCommand } from '@aws-sdk/client-s3';
-import type { LockPolicy, RenewLocks } from '../../core/storage/object-lock.ts';
-import { formatCount } from '../../core/text/format-count.ts';
-import { type KeyHistory, type ObjectVersion, VaultUnavailable } from '../../core/vault.ts';
-import { mapConcurrent } from '../../io/async/map-concurrent.ts';
+import type { LockPolicy, RenewLocks } from '#core/storage/object-lock.ts';
+import { formatCount } from '#core/text/format-count.ts';
+import { type KeyHistory, type ObjectVersion, VaultUnavailable } from '#core/vault.ts';
+import { mapConcurrent } from '#io/async/map-concurrent.ts';
 import {
   getLockDays,
   isLockWatched,
   isRenewalDue,
   isWrittenSince,
   mayStayUnlocked,
-} from '../../vault/layout/lock-periods.ts';
-import { parseKey } from '../../vault/layout/parse-key.ts';
-import { getAwaitingCopyPrefix, isAwaitingCopy } from '../../vault/policy/awaiting-copy.ts';
-import { type Marker, parseMarker } from '../../vault/records/markers.ts';
+} from '#vault/layout/lock-periods.ts';
+import { parseKey } from '#vault/layout/parse-key.ts';
+import { getAwaitingCopyPrefix, isAwaitingCopy } from '#vault/policy/awaiting-copy.ts';
+import { type Marker, parseMarker } from '#vault/records/markers.ts';
 import { createS3BucketContext, getObjectParams, type S3Bucket, type S3VaultOptions } from './bucket.ts';
 import { hasErrorName, translateS3Error } from './errors.ts';
 import { createObjectLockResolver } from './object-lock.ts';

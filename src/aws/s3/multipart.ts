@@ -1,7 +1,7 @@
 import { AbortMultipartUploadCommand, type CompletedPart, CreateMultipartUploadCommand } from '@aws-sdk/client-s3';
-import { KeyTaken } from '../../core/vault.ts';
-import { hashPart } from '../../io/crypto/hash-stream.ts';
-import { uploadParts } from '../../vault/transfer/upload-parts.ts';
+import { KeyTaken } from '#core/vault.ts';
+import { hashPart } from '#io/crypto/hash-stream.ts';
+import { uploadParts } from '#vault/transfer/upload-parts.ts';
 import { getObjectParams, type S3Bucket } from './bucket.ts';
 import { getNewObjectParams, sendNewObject } from './commit.ts';
 import { translateUploadError } from './encryption.ts';

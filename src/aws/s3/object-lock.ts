@@ -1,6 +1,6 @@
-import { type LockPolicy } from '../../core/storage/object-lock.ts';
-import { DAY_MS } from '../../core/time/day.ts';
-import { getLockDays } from '../../vault/layout/lock-periods.ts';
+import { type LockPolicy } from '#core/storage/object-lock.ts';
+import { DAY_MS } from '#core/time/day.ts';
+import { getLockDays } from '#vault/layout/lock-periods.ts';
 import type { S3VaultOptions } from './bucket.ts';
 
 /** Returns a function that computes a new object's Object Lock from the period that the policy sets for its key. */

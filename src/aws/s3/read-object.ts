@@ -2,15 +2,10 @@ import type { Readable } from 'node:stream';
 import { types } from 'node:util';
 import { crc32 } from 'node:zlib';
 import { GetObjectCommand, HeadObjectCommand } from '@aws-sdk/client-s3';
-import { type ByteRange, NoSuchKey, type ReadOptions } from '../../core/vault.ts';
-import { createIncompleteReadError } from '../../vault/transfer/object-reader.ts';
-import {
-  destroyOnAbort,
-  isWholeObject,
-  type RangeRequest,
-  type RangeSource,
-} from '../../vault/transfer/range-source.ts';
-import { readInOneRequest, readInRanges } from '../../vault/transfer/read-ranges.ts';
+import { type ByteRange, NoSuchKey, type ReadOptions } from '#core/vault.ts';
+import { createIncompleteReadError } from '#vault/transfer/object-reader.ts';
+import { destroyOnAbort, isWholeObject, type RangeRequest, type RangeSource } from '#vault/transfer/range-source.ts';
+import { readInOneRequest, readInRanges } from '#vault/transfer/read-ranges.ts';
 import { getObjectParams, type S3Bucket } from './bucket.ts';
 import { createColdError, isColdRefusal } from './cold.ts';
 import { getHttpStatus, hasErrorName, translateS3Error } from './errors.ts';

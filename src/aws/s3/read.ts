@@ -1,6 +1,6 @@
 import { type _Object, ListObjectsV2Command } from '@aws-sdk/client-s3';
-import type { StoredObject } from '../../core/vault.ts';
-import { isValidKey } from '../../vault/layout/keys.ts';
+import type { StoredObject } from '#core/vault.ts';
+import { isValidKey } from '#vault/layout/keys.ts';
 import { getListPrefix, getObjectParams, type S3Bucket } from './bucket.ts';
 import { getListedColdness, WITH_RESTORE_STATUS } from './cold.ts';
 import { awaitS3AndTranslateErrors } from './errors.ts';

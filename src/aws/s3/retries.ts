@@ -1,12 +1,12 @@
 import type { Readable } from 'node:stream';
 import { types } from 'node:util';
 import type { S3Client } from '@aws-sdk/client-s3';
-import { getErrorCode } from '../../core/errors.ts';
-import { isServerOutage, reportOutage } from '../../io/async/outages.ts';
-import { createPacer, type Pacer } from '../../io/async/pacer.ts';
-import { getPushback, markPushback } from '../../io/async/pushback.ts';
-import { createJitteredTiming, systemRetryTiming, withRetry } from '../../io/async/retry.ts';
-import { findGatewayAnswer, readStorePushback } from '../../io/http/store-answers.ts';
+import { getErrorCode } from '#core/errors.ts';
+import { isServerOutage, reportOutage } from '#io/async/outages.ts';
+import { createPacer, type Pacer } from '#io/async/pacer.ts';
+import { getPushback, markPushback } from '#io/async/pushback.ts';
+import { createJitteredTiming, systemRetryTiming, withRetry } from '#io/async/retry.ts';
+import { findGatewayAnswer, readStorePushback } from '#io/http/store-answers.ts';
 import { hasErrorName, type SdkResponse, toResponseHead } from './errors.ts';
 
 /** With jitter, at most 0.75 s in all. */

@@ -1,8 +1,8 @@
 import { randomBytes, randomUUID } from 'node:crypto';
 import { crc32 } from 'node:zlib';
 import { AbortMultipartUploadCommand, UploadPartCommand } from '@aws-sdk/client-s3';
-import { catchLedgerholdError } from '../../core/errors.ts';
-import { findTestPartSize, TEST_PART_KEY, type TestedUpload } from '../../core/storage/test-part.ts';
+import { catchLedgerholdError } from '#core/errors.ts';
+import { findTestPartSize, TEST_PART_KEY, type TestedUpload } from '#core/storage/test-part.ts';
 import { createS3BucketContext, type S3VaultOptions } from './bucket.ts';
 import { awaitS3AndTranslateErrors } from './errors.ts';
 import { abortUploadIgnoringErrors, beginUpload, encodeCrc32AsBase64 } from './multipart.ts';

@@ -4,8 +4,8 @@ import {
   ListMultipartUploadsCommand,
   type ListMultipartUploadsCommandOutput as Uploads,
 } from '@aws-sdk/client-s3';
-import type { Vault, VaultJanitor } from '../../core/vault.ts';
-import { readSmallObject } from '../../vault/access/get-small.ts';
+import type { Vault, VaultJanitor } from '#core/vault.ts';
+import { readSmallObject } from '#vault/access/get-small.ts';
 import { createS3BucketContext, getListPrefix, getObjectParams, type S3Bucket, type S3VaultOptions } from './bucket.ts';
 import { resolveColdness } from './cold.ts';
 import { awaitS3AndTranslateErrors, callS3IgnoringError } from './errors.ts';

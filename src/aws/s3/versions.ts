@@ -5,8 +5,8 @@ import {
   ListObjectVersionsCommand,
   type ListObjectVersionsCommandOutput,
 } from '@aws-sdk/client-s3';
-import type { KeyHistory, ObjectVersion, StoredLock, VaultVersions } from '../../core/vault.ts';
-import { isValidKey } from '../../vault/layout/keys.ts';
+import type { KeyHistory, ObjectVersion, StoredLock, VaultVersions } from '#core/vault.ts';
+import { isValidKey } from '#vault/layout/keys.ts';
 import { createS3BucketContext, getListPrefix, getObjectParams, type S3Bucket, type S3VaultOptions } from './bucket.ts';
 import { inspectLifecycle } from './bucket-state.ts';
 import { WITH_RESTORE_STATUS } from './cold.ts';

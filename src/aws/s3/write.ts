@@ -1,7 +1,7 @@
 import { createHash, randomUUID } from 'node:crypto';
 import { CompleteMultipartUploadCommand, PutObjectCommand, UploadPartCommand } from '@aws-sdk/client-s3';
-import { KeyTaken, type WrittenObject } from '../../core/vault.ts';
-import { hashStream } from '../../io/crypto/hash-stream.ts';
+import { KeyTaken, type WrittenObject } from '#core/vault.ts';
+import { hashStream } from '#io/crypto/hash-stream.ts';
 import type { S3Bucket } from './bucket.ts';
 import { getNewObjectParams, sendNewObject, tryCommitConditionalWrite } from './commit.ts';
 import { withContentSha256 } from './content-sha256.ts';

@@ -1,7 +1,7 @@
 import { isUtf8 } from 'node:buffer';
 import { CreateSecretCommand, GetSecretValueCommand, SecretsManagerClient } from '@aws-sdk/client-secrets-manager';
-import { KeySecretUnreadable, type SecretVersion } from '../../core/chain/key-secrets.ts';
-import { defineError, ignoreError } from '../../core/errors.ts';
+import { KeySecretUnreadable, type SecretVersion } from '#core/chain/key-secrets.ts';
+import { defineError, ignoreError } from '#core/errors.ts';
 import { buildClientOptionsFor } from '../clients/arn-client.ts';
 import { createAwsClient } from '../clients/create-client.ts';
 import { buildClientOptions } from '../clients/request-handler.ts';

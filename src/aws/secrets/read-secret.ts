@@ -1,5 +1,5 @@
 import { GetSecretValueCommand, SecretsManagerClient } from '@aws-sdk/client-secrets-manager';
-import { defineError } from '../../core/errors.ts';
+import { defineError } from '#core/errors.ts';
 import { buildClientOptionsFor } from '../clients/arn-client.ts';
 import { createAwsClient } from '../clients/create-client.ts';
 import { callAws, type ErrorRules } from '../clients/translate-error.ts';

@@ -1,10 +1,10 @@
-import type { LedgerholdError } from '../../core/errors.ts';
+import type { LedgerholdError } from '#core/errors.ts';
 import {
   SecretBeingDeleted,
   SecretKeyUnusable,
   SecretsUnavailable,
   SecretUnusable,
-} from '../../core/sets/identities-secret.ts';
+} from '#core/sets/identities-secret.ts';
 import { callAwsIgnoringError, type ErrorRules } from '../clients/translate-error.ts';
 
 /** Errors that a retry cannot fix, each mapped to the error class with the right remedy. */

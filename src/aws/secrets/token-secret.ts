@@ -1,6 +1,6 @@
 import { randomUUID } from 'node:crypto';
 import { PutSecretValueCommand, type SecretsManagerClient } from '@aws-sdk/client-secrets-manager';
-import type { TokenStore } from '../../io/http/token-cache.ts';
+import type { TokenStore } from '#io/http/token-cache.ts';
 import { readSecretValue } from './read-secret.ts';
 import { callSecretsManager } from './secrets-errors.ts';
 

@@ -1,5 +1,5 @@
-import type { CaptureOrder, Captures } from '../../core/ports.ts';
-import { CaptureFailed, defineCaptureFailure } from '../../core/sets/receipts.ts';
+import type { CaptureOrder, Captures } from '#core/ports.ts';
+import { CaptureFailed, defineCaptureFailure } from '#core/sets/receipts.ts';
 import { type CaptureTracker, type DeployedSource } from './deployed-source.ts';
 import { createFinishedCaptureTracker } from './lambda-captures.ts';
 

@@ -1,4 +1,4 @@
-import type { CaptureOrder, Captures } from '../../core/ports.ts';
+import type { CaptureOrder, Captures } from '#core/ports.ts';
 
 /** The capture steps that follow `start`, for one kind of source. They need nothing but the handle. */
 export type CaptureTracker = Pick<Captures, 'poll' | 'finish' | 'attest'>;

@@ -2,7 +2,7 @@ import { createHash } from 'node:crypto';
 import { setTimeout } from 'node:timers/promises';
 import { type ECSClient, RunTaskCommand } from '@aws-sdk/client-ecs';
 import type * as z from 'zod';
-import type { DumpPlacements } from '../../core/aws/capture-sources.ts';
+import type { DumpPlacements } from '#core/aws/capture-sources.ts';
 import {
   DUMP_CONTAINER,
   DumpOrder,
@@ -11,10 +11,10 @@ import {
   HEARTBEAT_SECONDS,
   NoTaskCapacity,
   ORDER_VARIABLE,
-} from '../../core/aws/dump-task.ts';
-import { toCanonicalBytes } from '../../core/canonical.ts';
-import type { CaptureOrder, Clock } from '../../core/ports.ts';
-import { withRetry } from '../../io/async/retry.ts';
+} from '#core/aws/dump-task.ts';
+import { toCanonicalBytes } from '#core/canonical.ts';
+import type { CaptureOrder, Clock } from '#core/ports.ts';
+import { withRetry } from '#io/async/retry.ts';
 import type { DeployedSource } from './deployed-source.ts';
 import type { DumpHandle } from './dump-tracker.ts';
 import { callEcs, createNoCapacityError, isCapacityFailure } from './ecs-errors.ts';

@@ -10,16 +10,16 @@ import {
   DumpTaskStopped,
   DumpTaskUnknown,
   HEARTBEAT_TIMEOUT_SECONDS,
-} from '../../core/aws/dump-task.ts';
-import { Instant } from '../../core/names.ts';
-import type { Clock } from '../../core/ports.ts';
-import { type Artifact, type Captured, CaptureFailed } from '../../core/sets/receipts.ts';
-import { getPollIntervalSeconds } from '../../core/snapshots/rds.ts';
-import { formatCount } from '../../core/text/format-count.ts';
-import type { Vault } from '../../core/vault.ts';
-import { DumpGaveWay, TableChanged } from '../../io/postgres/errors.ts';
-import { getAttemptPrefix } from '../../vault/layout/layout.ts';
-import { readDumpResult, readNewestHeartbeat } from '../../vault/sets/dump-records.ts';
+} from '#core/aws/dump-task.ts';
+import { Instant } from '#core/names.ts';
+import type { Clock } from '#core/ports.ts';
+import { type Artifact, type Captured, CaptureFailed } from '#core/sets/receipts.ts';
+import { getPollIntervalSeconds } from '#core/snapshots/rds.ts';
+import { formatCount } from '#core/text/format-count.ts';
+import type { Vault } from '#core/vault.ts';
+import { DumpGaveWay, TableChanged } from '#io/postgres/errors.ts';
+import { getAttemptPrefix } from '#vault/layout/layout.ts';
+import { readDumpResult, readNewestHeartbeat } from '#vault/sets/dump-records.ts';
 import { readDenial } from '../clients/read-denial.ts';
 import type { CaptureTracker } from './deployed-source.ts';
 import { callEcs, createNoCapacityError, isCapacityFailure } from './ecs-errors.ts';

@@ -1,4 +1,4 @@
-import { DumpTaskRefused, EcsUnavailable, NoTaskCapacity } from '../../core/aws/dump-task.ts';
+import { DumpTaskRefused, EcsUnavailable, NoTaskCapacity } from '#core/aws/dump-task.ts';
 import { type AwsFailure, callAws } from '../clients/translate-error.ts';
 
 /** Errors that a retry cannot fix: the stack or the permissions must change first. */

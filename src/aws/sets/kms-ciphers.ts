@@ -1,6 +1,6 @@
 import { KMSClient } from '@aws-sdk/client-kms';
-import type { ByteFilter, Encryption } from '../../core/ports.ts';
-import { memoize } from '../../io/async/memoize.ts';
+import type { ByteFilter, Encryption } from '#core/ports.ts';
+import { memoize } from '#io/async/memoize.ts';
 import { buildClientOptionsFor } from '../clients/arn-client.ts';
 import { createAwsClient } from '../clients/create-client.ts';
 import { createDeployedDecryption, createDeployedEncryption } from '../kms/kms-age.ts';

@@ -1,9 +1,9 @@
-import type { CaptureOrder, Encryption } from '../../core/ports.ts';
-import { type Artifact, Captured } from '../../core/sets/receipts.ts';
-import { buildRecipientsNote } from '../../core/sets/recipients.ts';
-import { KeyTaken, type Vault } from '../../core/vault.ts';
-import { toByteStream } from '../../io/streams/chunks.ts';
-import { storeArtifact } from '../../vault/transfer/artifact.ts';
+import type { CaptureOrder, Encryption } from '#core/ports.ts';
+import { type Artifact, Captured } from '#core/sets/receipts.ts';
+import { buildRecipientsNote } from '#core/sets/recipients.ts';
+import { KeyTaken, type Vault } from '#core/vault.ts';
+import { toByteStream } from '#io/streams/chunks.ts';
+import { storeArtifact } from '#vault/transfer/artifact.ts';
 import type { CaptureTracker, DeployedSource } from './deployed-source.ts';
 
 /** Stores bytes compressed and encrypted. */

@@ -6,7 +6,7 @@ import {
   type SecretsManagerClient,
   UpdateSecretVersionStageCommand,
 } from '@aws-sdk/client-secrets-manager';
-import { toCanonicalBytes } from '../../core/canonical.ts';
+import { toCanonicalBytes } from '#core/canonical.ts';
 import {
   IDENTITIES_SECRET_FORMAT,
   PLACEHOLDER,
@@ -14,9 +14,9 @@ import {
   SecretBeingDeleted,
   SecretUnusable,
   type StoredSecret,
-} from '../../core/sets/identities-secret.ts';
-import type { Artifact, RunIdentity } from '../../core/sets/receipts.ts';
-import { sha256 } from '../../io/crypto/digest.ts';
+} from '#core/sets/identities-secret.ts';
+import type { Artifact, RunIdentity } from '#core/sets/receipts.ts';
+import { sha256 } from '#io/crypto/digest.ts';
 import { callSecretsManager } from '../secrets/secrets-errors.ts';
 
 /** The size limit of a secret in Secrets Manager. */

@@ -1,19 +1,13 @@
 import { CreateDBClusterSnapshotCommand, CreateDBSnapshotCommand, type RDSClient } from '@aws-sdk/client-rds';
 import * as z from 'zod';
-import { buildSnapshotName } from '../../core/aws/deployed-names.ts';
-import { toCanonicalBytes } from '../../core/canonical.ts';
-import { Instant, toInstant } from '../../core/names.ts';
-import type { CaptureOrder, Polled } from '../../core/ports.ts';
-import { RESOURCE_ID_FACT } from '../../core/restore/source-ids.ts';
-import { ProbeResult } from '../../core/sets/probed.ts';
-import {
-  type Artifact,
-  Captured,
-  type EndReceipt,
-  PredecessorNotEnded,
-  StartReceipt,
-} from '../../core/sets/receipts.ts';
-import { parseComponentFromReferenceKey } from '../../core/snapshots/janitor.ts';
+import { buildSnapshotName } from '#core/aws/deployed-names.ts';
+import { toCanonicalBytes } from '#core/canonical.ts';
+import { Instant, toInstant } from '#core/names.ts';
+import type { CaptureOrder, Polled } from '#core/ports.ts';
+import { RESOURCE_ID_FACT } from '#core/restore/source-ids.ts';
+import { ProbeResult } from '#core/sets/probed.ts';
+import { type Artifact, Captured, type EndReceipt, PredecessorNotEnded, StartReceipt } from '#core/sets/receipts.ts';
+import { parseComponentFromReferenceKey } from '#core/snapshots/janitor.ts';
 import {
   assertSnapshotProgresses,
   getPollIntervalSeconds,
@@ -21,7 +15,7 @@ import {
   isSnapshotAvailableOrThrow,
   SnapshotFailed,
   STALL_WARNING_SECONDS,
-} from '../../core/snapshots/rds.ts';
+} from '#core/snapshots/rds.ts';
 import {
   addOwnerTags,
   buildSnapshotTags,
@@ -31,13 +25,13 @@ import {
   SnapshotKind,
   SnapshotReference,
   SourceSettings,
-} from '../../core/snapshots/snapshots.ts';
-import type { Vault } from '../../core/vault.ts';
-import { sha256 } from '../../io/crypto/digest.ts';
-import { readLongestStallSeconds, trackStallSeconds } from '../../vault/copies/seen-progress.ts';
-import { getReceiptKey } from '../../vault/layout/layout.ts';
-import { readDocument } from '../../vault/logs/documents.ts';
-import { readSnapshotReference } from '../../vault/sets/snapshot-reference.ts';
+} from '#core/snapshots/snapshots.ts';
+import type { Vault } from '#core/vault.ts';
+import { sha256 } from '#io/crypto/digest.ts';
+import { readLongestStallSeconds, trackStallSeconds } from '#vault/copies/seen-progress.ts';
+import { getReceiptKey } from '#vault/layout/layout.ts';
+import { readDocument } from '#vault/logs/documents.ts';
+import { readSnapshotReference } from '#vault/sets/snapshot-reference.ts';
 import type { CaptureTracker, DeployedSource } from '../sets/deployed-source.ts';
 import { fetchSnapshotFacts, type SnapshotFacts, toRdsTags } from './describe.ts';
 import { callRds, RdsRefused } from './errors.ts';

@@ -7,11 +7,11 @@ import {
   ModifyDBSnapshotAttributeCommand,
   type RDSClient,
 } from '@aws-sdk/client-rds';
-import { adviseOnDenial, findDenial } from '../../core/aws/denial.ts';
-import { buildCopyTags, type CopyOrder, type SnapshotCopier, SnapshotNotCopied } from '../../core/copies/copies.ts';
-import { DEFAULT_KEY_REMEDY } from '../../core/copies/database-keys.ts';
-import type { IntermediateCopier } from '../../core/copies/intermediate.ts';
-import type { RdsRef } from '../../core/snapshots/snapshots.ts';
+import { adviseOnDenial, findDenial } from '#core/aws/denial.ts';
+import { buildCopyTags, type CopyOrder, type SnapshotCopier, SnapshotNotCopied } from '#core/copies/copies.ts';
+import { DEFAULT_KEY_REMEDY } from '#core/copies/database-keys.ts';
+import type { IntermediateCopier } from '#core/copies/intermediate.ts';
+import type { RdsRef } from '#core/snapshots/snapshots.ts';
 import { fetchInstance, fetchSnapshotFacts, toRdsTags } from './describe.ts';
 import { callRds, RdsRefused } from './errors.ts';
 import { listIntermediateCopies } from './intermediates.ts';

@@ -1,9 +1,9 @@
 import type { RDSClient } from '@aws-sdk/client-rds';
-import { getSnapshotCopyPattern } from '../../core/aws/deployed-names.ts';
-import { getTaggedArrival, parseCaptureFromTags, parseCopiedSetFromTags } from '../../core/copies/copies.ts';
-import { type CopyStore, KEEP_TAG, type StoredCopy } from '../../core/copies/copy-retention.ts';
-import { COPYING } from '../../core/snapshots/rds.ts';
-import { TAG } from '../../core/snapshots/snapshots.ts';
+import { getSnapshotCopyPattern } from '#core/aws/deployed-names.ts';
+import { getTaggedArrival, parseCaptureFromTags, parseCopiedSetFromTags } from '#core/copies/copies.ts';
+import { type CopyStore, KEEP_TAG, type StoredCopy } from '#core/copies/copy-retention.ts';
+import { COPYING } from '#core/snapshots/rds.ts';
+import { TAG } from '#core/snapshots/snapshots.ts';
 import { toTagRecord } from './describe.ts';
 import { deleteSnapshot, listManualSnapshots } from './janitor.ts';
 

@@ -10,9 +10,9 @@ import {
   type RDSClient,
   type Tag,
 } from '@aws-sdk/client-rds';
-import type { FoundSnapshot } from '../../core/copies/copies.ts';
-import { buildOriginNotes } from '../../core/restore/rds.ts';
-import type { SnapshotKind, SourceSettings } from '../../core/snapshots/snapshots.ts';
+import type { FoundSnapshot } from '#core/copies/copies.ts';
+import { buildOriginNotes } from '#core/restore/rds.ts';
+import type { SnapshotKind, SourceSettings } from '#core/snapshots/snapshots.ts';
 import { callRds, callRdsIgnoringError } from './errors.ts';
 import { extractClusterSettings, extractInstanceSettings } from './settings.ts';
 

@@ -1,5 +1,5 @@
-import { LedgerholdError } from '../../core/errors.ts';
-import { CHOOSE_ANOTHER_CLASS, RdsUnavailable } from '../../core/snapshots/rds.ts';
+import { LedgerholdError } from '#core/errors.ts';
+import { CHOOSE_ANOTHER_CLASS, RdsUnavailable } from '#core/snapshots/rds.ts';
 import {
   type AwsFailure,
   callAws,

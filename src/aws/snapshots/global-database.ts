@@ -1,5 +1,5 @@
 import { DescribeGlobalClustersCommand, type RDSClient } from '@aws-sdk/client-rds';
-import { readOrElse } from '../../core/errors.ts';
+import { readOrElse } from '#core/errors.ts';
 import type { RdsSourceFacts } from './describe.ts';
 import { callRds } from './errors.ts';
 

@@ -5,9 +5,9 @@ import {
   DescribeOptionGroupsCommand,
   type RDSClient,
 } from '@aws-sdk/client-rds';
-import type { GroupFacts, GroupField, RestoreNeeds } from '../../core/restore/rds-groups.ts';
-import { getGroupFamily } from '../../core/restore/rds-versions.ts';
-import type { SnapshotKind } from '../../core/snapshots/snapshots.ts';
+import type { GroupFacts, GroupField, RestoreNeeds } from '#core/restore/rds-groups.ts';
+import { getGroupFamily } from '#core/restore/rds-versions.ts';
+import type { SnapshotKind } from '#core/snapshots/snapshots.ts';
 import { createRdsClient } from './client.ts';
 import { fetchRdsSourceFacts, type RdsSourceFacts } from './describe.ts';
 

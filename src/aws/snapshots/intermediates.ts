@@ -1,6 +1,6 @@
 import type { RDSClient } from '@aws-sdk/client-rds';
-import { getIntermediateCopyPrefix } from '../../core/aws/deployed-names.ts';
-import type { IntermediateCopy, IntermediateJanitor } from '../../core/copies/intermediate.ts';
+import { getIntermediateCopyPrefix } from '#core/aws/deployed-names.ts';
+import type { IntermediateCopy, IntermediateJanitor } from '#core/copies/intermediate.ts';
 import { toSnapshotFacts } from './describe.ts';
 import { deleteSnapshot, listManualSnapshots } from './janitor.ts';
 

@@ -1,9 +1,9 @@
 import type { RDSClient } from '@aws-sdk/client-rds';
-import { buildSnapshotCopyId, buildSnapshotId, getSnapshotPrefix } from '../../core/aws/deployed-names.ts';
-import type { SnapshotInventory } from '../../core/copies/copies.ts';
-import { isOriginalComplete } from '../../core/snapshots/rds.ts';
-import type { RdsRef } from '../../core/snapshots/snapshots.ts';
-import { sha256 } from '../../io/crypto/digest.ts';
+import { buildSnapshotCopyId, buildSnapshotId, getSnapshotPrefix } from '#core/aws/deployed-names.ts';
+import type { SnapshotInventory } from '#core/copies/copies.ts';
+import { isOriginalComplete } from '#core/snapshots/rds.ts';
+import type { RdsRef } from '#core/snapshots/snapshots.ts';
+import { sha256 } from '#io/crypto/digest.ts';
 import { listManualSnapshots, parseAttemptFromTags } from './janitor.ts';
 
 /** Looks only at `servers`, if they are given. Rejects with `SnapshotsUnavailable`. */

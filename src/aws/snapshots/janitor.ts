@@ -16,18 +16,18 @@ import {
   buildSnapshotName,
   type CaptureAttempt,
   getSnapshotPrefix,
-} from '../../core/aws/deployed-names.ts';
-import { attemptFields, ComponentName } from '../../core/names.ts';
+} from '#core/aws/deployed-names.ts';
+import { attemptFields, ComponentName } from '#core/names.ts';
 import {
   type ManagedSnapshot,
   type SnapshotJanitor,
   type SnapshotRemoval,
   SnapshotsUnavailable,
-} from '../../core/snapshots/janitor.ts';
-import { type RdsRef, type SnapshotKind, TAG } from '../../core/snapshots/snapshots.ts';
-import type { Vault } from '../../core/vault.ts';
-import { sha256 } from '../../io/crypto/digest.ts';
-import { readSnapshotScope } from '../../vault/sets/snapshot-scope.ts';
+} from '#core/snapshots/janitor.ts';
+import { type RdsRef, type SnapshotKind, TAG } from '#core/snapshots/snapshots.ts';
+import type { Vault } from '#core/vault.ts';
+import { sha256 } from '#io/crypto/digest.ts';
+import { readSnapshotScope } from '#vault/sets/snapshot-scope.ts';
 import { translateAwsError } from '../clients/translate-error.ts';
 import { toTagRecord } from './describe.ts';
 import { getRdsErrorCode } from './errors.ts';

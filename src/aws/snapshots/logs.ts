@@ -5,9 +5,9 @@ import {
   type RDSClient,
   type RestoreWindow,
 } from '@aws-sdk/client-rds';
-import type { LogWindow, ReadLogWindow } from '../../core/restore/points.ts';
-import { SourceUnusable } from '../../core/snapshots/rds.ts';
-import { DAY_MS } from '../../core/time/day.ts';
+import type { LogWindow, ReadLogWindow } from '#core/restore/points.ts';
+import { SourceUnusable } from '#core/snapshots/rds.ts';
+import { DAY_MS } from '#core/time/day.ts';
 import { fetchCluster, fetchInstance } from './describe.ts';
 import { callRdsIgnoringError } from './errors.ts';
 

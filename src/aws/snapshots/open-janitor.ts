@@ -1,5 +1,5 @@
-import type { SnapshotJanitor } from '../../core/snapshots/janitor.ts';
-import type { Vault } from '../../core/vault.ts';
+import type { SnapshotJanitor } from '#core/snapshots/janitor.ts';
+import type { Vault } from '#core/vault.ts';
 import { createRdsClient } from './client.ts';
 import { createSnapshotJanitor } from './janitor.ts';
 

@@ -1,10 +1,10 @@
 import { KMSClient } from '@aws-sdk/client-kms';
-import type { Clock } from '../../core/ports.ts';
-import type { RdsLocation } from '../../core/restore/other-region.ts';
-import type { ReadLogWindow } from '../../core/restore/points.ts';
-import type { SnapshotCopies } from '../../core/restore/rds.ts';
-import { SnapshotsUnavailable } from '../../core/snapshots/janitor.ts';
-import type { Vault } from '../../core/vault.ts';
+import type { Clock } from '#core/ports.ts';
+import type { RdsLocation } from '#core/restore/other-region.ts';
+import type { ReadLogWindow } from '#core/restore/points.ts';
+import type { SnapshotCopies } from '#core/restore/rds.ts';
+import { SnapshotsUnavailable } from '#core/snapshots/janitor.ts';
+import type { Vault } from '#core/vault.ts';
 import { createAwsClient } from '../clients/create-client.ts';
 import { buildClientOptions } from '../clients/request-handler.ts';
 import { isAwsManagedKey } from '../kms/key-states.ts';

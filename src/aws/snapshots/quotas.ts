@@ -1,6 +1,6 @@
 import { type AccountQuota, DescribeAccountAttributesCommand, type RDSClient } from '@aws-sdk/client-rds';
-import { SnapshotsUnavailable } from '../../core/snapshots/janitor.ts';
-import { getHighestQuotaPercent, type SnapshotQuota, type SnapshotQuotas } from '../../core/snapshots/quota.ts';
+import { SnapshotsUnavailable } from '#core/snapshots/janitor.ts';
+import { getHighestQuotaPercent, type SnapshotQuota, type SnapshotQuotas } from '#core/snapshots/quota.ts';
 import { callAws, type ErrorRules } from '../clients/translate-error.ts';
 
 /** Fetches the limit and usage of manual snapshots in this account and Region. Rejects with `SnapshotsUnavailable`. */

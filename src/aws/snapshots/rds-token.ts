@@ -1,7 +1,7 @@
 import { Signer } from '@aws-sdk/rds-signer';
-import { getErrorMessage } from '../../core/errors.ts';
-import type { LoginTarget } from '../../io/postgres/connection.ts';
-import { PasswordUnavailable } from '../../io/postgres/errors.ts';
+import { getErrorMessage } from '#core/errors.ts';
+import type { LoginTarget } from '#io/postgres/connection.ts';
+import { PasswordUnavailable } from '#io/postgres/errors.ts';
 import { createRdsClient } from './client.ts';
 
 /** Signs a token for RDS's IAM login, which is valid for 15 minutes. `region` is for a host whose name has none. */

@@ -1,6 +1,6 @@
 import type { RDSClient } from '@aws-sdk/client-rds';
-import type { RdsReplicationInfo } from '../../core/replication/rds-replication.ts';
-import { SourceUnusable } from '../../core/snapshots/rds.ts';
+import type { RdsReplicationInfo } from '#core/replication/rds-replication.ts';
+import { SourceUnusable } from '#core/snapshots/rds.ts';
 import { createRdsClient } from './client.ts';
 import { fetchCluster, fetchInstance } from './describe.ts';
 import type { RdsSource } from './source.ts';

@@ -10,10 +10,10 @@ import {
   RestoreDBInstanceToPointInTimeCommand,
   type ServerlessV2ScalingConfiguration,
 } from '@aws-sdk/client-rds';
-import { DRILL_TAG } from '../../core/drills/copies.ts';
-import { readOrElse } from '../../core/errors.ts';
-import { COPY_TAG } from '../../core/restore/database-copy.ts';
-import { type FoundCopy, isAuroraClusterTarget, type RdsTarget, type SnapshotCopies } from '../../core/restore/rds.ts';
+import { DRILL_TAG } from '#core/drills/copies.ts';
+import { readOrElse } from '#core/errors.ts';
+import { COPY_TAG } from '#core/restore/database-copy.ts';
+import { type FoundCopy, isAuroraClusterTarget, type RdsTarget, type SnapshotCopies } from '#core/restore/rds.ts';
 import {
   DUAL_STACK,
   describeRequestedSettings,
@@ -22,9 +22,9 @@ import {
   NO_MINOR_UPGRADES,
   REFUSED_SETTINGS_TAG,
   selectRequestableStorageSettings,
-} from '../../core/restore/rds-settings.ts';
-import { chooseOfferedVersion } from '../../core/restore/rds-versions.ts';
-import { ANSWERING_STATUSES, BACKING_UP, SourceUnusable } from '../../core/snapshots/rds.ts';
+} from '#core/restore/rds-settings.ts';
+import { chooseOfferedVersion } from '#core/restore/rds-versions.ts';
+import { ANSWERING_STATUSES, BACKING_UP, SourceUnusable } from '#core/snapshots/rds.ts';
 import { fetchCluster, fetchInstance, fetchSnapshotFacts, toRdsTags, toTagRecord } from './describe.ts';
 import { callRds, callRdsIgnoringError, RdsRefused } from './errors.ts';
 import { listProxiesOfDatabase, listTiesOfDatabase } from './ties.ts';

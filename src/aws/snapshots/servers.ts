@@ -1,7 +1,7 @@
-import type { CaptureOrder } from '../../core/ports.ts';
-import { assertWritersNotStoppedTooLong } from '../../core/sets/quiesce.ts';
-import type { Captured } from '../../core/sets/receipts.ts';
-import { RdsUnavailable } from '../../core/snapshots/rds.ts';
+import type { CaptureOrder } from '#core/ports.ts';
+import { assertWritersNotStoppedTooLong } from '#core/sets/quiesce.ts';
+import type { Captured } from '#core/sets/receipts.ts';
+import { RdsUnavailable } from '#core/snapshots/rds.ts';
 import { createRdsTracker, startRdsCapture } from './captures.ts';
 import type { RdsDeps, RdsSource } from './source.ts';
 

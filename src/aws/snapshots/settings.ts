@@ -1,6 +1,6 @@
 import type { DBCluster, DBInstance } from '@aws-sdk/client-rds';
-import { DUAL_STACK, NO_MINOR_UPGRADES } from '../../core/restore/rds-settings.ts';
-import { isLedgerholdTag, type SourceSettings } from '../../core/snapshots/snapshots.ts';
+import { DUAL_STACK, NO_MINOR_UPGRADES } from '#core/restore/rds-settings.ts';
+import { isLedgerholdTag, type SourceSettings } from '#core/snapshots/snapshots.ts';
 
 export const extractInstanceSettings = (instance: DBInstance): SourceSettings =>
   dropUndefined({

@@ -1,14 +1,14 @@
 import type { RDSClient } from '@aws-sdk/client-rds';
-import type { Clock } from '../../core/ports.ts';
+import type { Clock } from '#core/ports.ts';
 import {
   assertReadyForSnapshot,
   BACKING_UP,
   RECOVER_DELETED,
   SnapshotInProgress,
   SourceUnusable,
-} from '../../core/snapshots/rds.ts';
-import type { SnapshotKind } from '../../core/snapshots/snapshots.ts';
-import type { Vault } from '../../core/vault.ts';
+} from '#core/snapshots/rds.ts';
+import type { SnapshotKind } from '#core/snapshots/snapshots.ts';
+import type { Vault } from '#core/vault.ts';
 import { fetchRdsSourceFacts, type RdsSourceFacts } from './describe.ts';
 import type { RdsRefused } from './errors.ts';
 import { addGlobalRole } from './global-database.ts';

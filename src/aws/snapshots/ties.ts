@@ -7,16 +7,10 @@ import {
   paginateDescribeIntegrations,
   type RDSClient,
 } from '@aws-sdk/client-rds';
-import { tryRead } from '../../core/errors.ts';
-import {
-  type DatabaseTies,
-  OLD_RESOURCE_ID,
-  type Tie,
-  type TieKind,
-  type TieScope,
-} from '../../core/restore/rds-ties.ts';
-import type { SnapshotKind } from '../../core/snapshots/snapshots.ts';
-import { mapConcurrent } from '../../io/async/map-concurrent.ts';
+import { tryRead } from '#core/errors.ts';
+import { type DatabaseTies, OLD_RESOURCE_ID, type Tie, type TieKind, type TieScope } from '#core/restore/rds-ties.ts';
+import type { SnapshotKind } from '#core/snapshots/snapshots.ts';
+import { mapConcurrent } from '#io/async/map-concurrent.ts';
 import { fetchCluster, fetchInstance } from './describe.ts';
 import { callRds, callRdsIgnoringError } from './errors.ts';
 

@@ -9,9 +9,9 @@ import {
   paginateDescribeOrderableDBInstanceOptions,
   type RDSClient,
 } from '@aws-sdk/client-rds';
-import { ignoreError } from '../../core/errors.ts';
-import { type DatedVersion, isSameMajorVersion, type VersionHistory } from '../../core/restore/rds-versions.ts';
-import type { RdsRef } from '../../core/snapshots/snapshots.ts';
+import { ignoreError } from '#core/errors.ts';
+import { type DatedVersion, isSameMajorVersion, type VersionHistory } from '#core/restore/rds-versions.ts';
+import type { RdsRef } from '#core/snapshots/snapshots.ts';
 import { createRdsClient } from './client.ts';
 import { fetchCluster, fetchInstance } from './describe.ts';
 import { callRds, RdsRefused } from './errors.ts';

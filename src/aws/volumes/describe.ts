@@ -1,5 +1,5 @@
 import { DescribeInstancesCommand, DescribeVolumesCommand, type Volume } from '@aws-sdk/client-ec2';
-import { EbsVolume } from '../../core/sets/volumes-ebs.ts';
+import { EbsVolume } from '#core/sets/volumes-ebs.ts';
 import type { Ec2Deps } from './deps.ts';
 import { callEc2, VolumeDetached } from './errors.ts';
 

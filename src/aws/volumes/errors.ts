@@ -1,4 +1,4 @@
-import { defineCaptureFailure } from '../../core/sets/receipts.ts';
+import { defineCaptureFailure } from '#core/sets/receipts.ts';
 import { callAws, type ErrorRules, getAwsErrorCode, isThrottled } from '../clients/translate-error.ts';
 
 export const Ec2Refused = defineCaptureFailure('Ec2Refused', 'external', (what: string, why: string) => [

@@ -1,6 +1,6 @@
 import { paginateDescribeSnapshots } from '@aws-sdk/client-ec2';
-import type { ManagedVolumeSnapshot, VolumeJanitor } from '../../core/sets/volumes.ts';
-import { TAG } from '../../core/snapshots/snapshots.ts';
+import type { ManagedVolumeSnapshot, VolumeJanitor } from '#core/sets/volumes.ts';
+import { TAG } from '#core/snapshots/snapshots.ts';
 import type { Ec2Deps } from './deps.ts';
 import { callEc2 } from './errors.ts';
 import { removeEbsSnapshot } from './snapshots.ts';

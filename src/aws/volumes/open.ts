@@ -1,15 +1,15 @@
 import { isIPv4 } from 'node:net';
 import { CreateSnapshotCommand } from '@aws-sdk/client-ec2';
-import { type CheckFinding, toUnreadFinding } from '../../core/checks/results.ts';
-import { tryRead } from '../../core/errors.ts';
+import { type CheckFinding, toUnreadFinding } from '#core/checks/results.ts';
+import { tryRead } from '#core/errors.ts';
 import type {
   ManagedVolumeSnapshot,
   PendingSnapshot,
   VolumeJanitor,
   VolumeSnapshotContext,
-} from '../../core/sets/volumes.ts';
-import { TAG } from '../../core/snapshots/snapshots.ts';
-import { WrongVolume } from '../../io/volumes/errors.ts';
+} from '#core/sets/volumes.ts';
+import { TAG } from '#core/snapshots/snapshots.ts';
+import { WrongVolume } from '#io/volumes/errors.ts';
 import { translateAwsError } from '../clients/translate-error.ts';
 import { createEc2Deps, type Ec2Deps } from './deps.ts';
 import { fetchAttachedVolumes, findInstanceByAddress, listInstanceVolumes } from './describe.ts';

@@ -5,16 +5,16 @@ import {
   DescribeSnapshotsCommand,
   type SnapshotInfo,
 } from '@aws-sdk/client-ec2';
-import { ignoreError } from '../../core/errors.ts';
-import { VOLUME_KEY } from '../../core/rotation/node-keys.ts';
+import { ignoreError } from '#core/errors.ts';
+import { VOLUME_KEY } from '#core/rotation/node-keys.ts';
 import {
   type PendingSnapshot,
   VOLUME_FACT,
   type VolumeAttempt,
   type VolumeSnapshotContext,
-} from '../../core/sets/volumes.ts';
-import { EBS_FACT, EBS_VOLUME, type EbsFile, type EbsVolume } from '../../core/sets/volumes-ebs.ts';
-import { TAG } from '../../core/snapshots/snapshots.ts';
+} from '#core/sets/volumes.ts';
+import { EBS_FACT, EBS_VOLUME, type EbsFile, type EbsVolume } from '#core/sets/volumes-ebs.ts';
+import { TAG } from '#core/snapshots/snapshots.ts';
 import { translateAwsError } from '../clients/translate-error.ts';
 import type { Ec2Deps } from './deps.ts';
 import { fetchAttachedVolumes, listInstanceVolumes } from './describe.ts';

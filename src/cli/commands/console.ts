@@ -1,11 +1,11 @@
 import { once } from 'node:events';
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import * as z from 'zod';
-import type { MemberConsoleOptions } from '../../features/console/member-console.ts';
-import type { ConsoleService } from '../../features/console/service.ts';
-import type { VaultAccess } from '../../features/shared/context.ts';
-import { UsageError } from '../../features/shared/usage-error.ts';
-import { startConsoleServer } from '../../web/server.ts';
+import type { MemberConsoleOptions } from '#features/console/member-console.ts';
+import type { ConsoleService } from '#features/console/service.ts';
+import type { VaultAccess } from '#features/shared/context.ts';
+import { UsageError } from '#features/shared/usage-error.ts';
+import { startConsoleServer } from '#web/server.ts';
 import { createBaseContext } from '../base-context.ts';
 import type { CliContext, CommandResult, HandlerFactory } from '../command.ts';
 import { loadVaultContext } from '../context.ts';
@@ -61,12 +61,12 @@ async function openConsole(cli: CliContext, options: Options): Promise<ConsoleSe
   const allowActions = options.allowActions === true;
   const memberOptions = [options.api, options.member, options.remember, options.checkpoint];
   if (memberOptions.every((option) => option === undefined)) {
-    const { openVaultConsole } = await import('../../features/console/vault-console.ts');
+    const { openVaultConsole } = await import('#features/console/vault-console.ts');
     return openVaultConsole(await loadVaultContext(cli, options), { allowActions, offline: options.offline });
   }
   const { api = cli.env['LEDGERHOLD_API'], member = cli.env['LEDGERHOLD_MEMBER'] } = options;
   if (api === undefined || member === undefined)
     throw new UsageError(`${api === undefined ? '--api' : '--member'} is missing`, 'Give --api URL and --member ID.');
-  const { openMemberConsole } = await import('../../features/console/member-console.ts');
+  const { openMemberConsole } = await import('#features/console/member-console.ts');
   return openMemberConsole(createBaseContext(cli), { ...options, api, member, allowActions });
 }

@@ -1,9 +1,9 @@
 import type { Command } from 'commander';
-import { parseConfigForCdkDeploy } from '../../config/for-deployment.ts';
-import { type DoctorRequest, runDoctor, runPreDeployChecks } from '../../features/doctor/doctor.ts';
-import { DoctorJson, toDoctorJson } from '../../features/doctor/json.ts';
-import { loadConfig } from '../../features/shared/config.ts';
-import { createContext, type VaultAccess } from '../../features/shared/context.ts';
+import { parseConfigForCdkDeploy } from '#config/for-deployment.ts';
+import { type DoctorRequest, runDoctor, runPreDeployChecks } from '#features/doctor/doctor.ts';
+import { DoctorJson, toDoctorJson } from '#features/doctor/json.ts';
+import { loadConfig } from '#features/shared/config.ts';
+import { createContext, type VaultAccess } from '#features/shared/context.ts';
 import { createBaseContext } from '../base-context.ts';
 import type { CliContext, CommandResult, HandlerFactory } from '../command.ts';
 import { loadContext } from '../context.ts';

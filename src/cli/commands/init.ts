@@ -1,16 +1,16 @@
 import { relative } from 'node:path';
 import { type Command, Option } from 'commander';
-import { quoteShellPath } from '../../core/text/shell-quote.ts';
-import { writeRetainedResourcesIntoConfig } from '../../features/setup/adopt-retained.ts';
-import { NewAwsConfigJson, writeAwsProject } from '../../features/setup/create-aws-config.ts';
-import { ChartProjectJson, createChartProject } from '../../features/setup/create-chart-project.ts';
-import { PROTOCOLS_WITH_EXAMPLE, toNewConfigJson, writeExampleProject } from '../../features/setup/create-config.ts';
+import { quoteShellPath } from '#core/text/shell-quote.ts';
+import { writeRetainedResourcesIntoConfig } from '#features/setup/adopt-retained.ts';
+import { NewAwsConfigJson, writeAwsProject } from '#features/setup/create-aws-config.ts';
+import { ChartProjectJson, createChartProject } from '#features/setup/create-chart-project.ts';
+import { PROTOCOLS_WITH_EXAMPLE, toNewConfigJson, writeExampleProject } from '#features/setup/create-config.ts';
 import {
   createWorkingConfig,
   WorkingConfigJson,
   type WorkingConfigRequest,
-} from '../../features/setup/create-working-config.ts';
-import { writeStackOutputsIntoConfig } from '../../features/setup/import-outputs.ts';
+} from '#features/setup/create-working-config.ts';
+import { writeStackOutputsIntoConfig } from '#features/setup/import-outputs.ts';
 import {
   AdoptedResourcesJson,
   NewConfigJson,
@@ -18,13 +18,13 @@ import {
   RecoveryPageJson,
   StackOutputsJson,
   TakeOverJson,
-} from '../../features/setup/json.ts';
-import { type RecoverRequest, recoverConfig } from '../../features/setup/recover-config.ts';
-import { readInstallations } from '../../features/setup/splice-installations.ts';
-import { takeOverForConstruct, takeOverSecondVault } from '../../features/setup/take-over.ts';
-import { formatRecoveryPage } from '../../features/shared/advice/recovery-page.ts';
-import { detectSetup } from '../../features/shared/advice/setup.ts';
-import { refuseOptions, UsageError } from '../../features/shared/usage-error.ts';
+} from '#features/setup/json.ts';
+import { type RecoverRequest, recoverConfig } from '#features/setup/recover-config.ts';
+import { readInstallations } from '#features/setup/splice-installations.ts';
+import { takeOverForConstruct, takeOverSecondVault } from '#features/setup/take-over.ts';
+import { formatRecoveryPage } from '#features/shared/advice/recovery-page.ts';
+import { detectSetup } from '#features/shared/advice/setup.ts';
+import { refuseOptions, UsageError } from '#features/shared/usage-error.ts';
 import { createBaseContext } from '../base-context.ts';
 import type { CliContext, CommandResult, HandlerFactory } from '../command.ts';
 import { loadContext } from '../context.ts';

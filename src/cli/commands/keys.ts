@@ -1,10 +1,6 @@
 import { type Command, Option } from 'commander';
-import {
-  createNextSigningKey,
-  SigningKeyJson,
-  type SigningKeyRequest,
-} from '../../features/keys/rotate-signing-key.ts';
-import { describeConfig } from '../../features/shared/config.ts';
+import { createNextSigningKey, SigningKeyJson, type SigningKeyRequest } from '#features/keys/rotate-signing-key.ts';
+import { describeConfig } from '#features/shared/config.ts';
 import type { CliContext, CommandResult, HandlerFactory } from '../command.ts';
 import { loadContext } from '../context.ts';
 import { formatKeyRotationNextSteps } from '../render/keys.ts';

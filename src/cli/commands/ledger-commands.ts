@@ -1,7 +1,7 @@
 import type { Command } from 'commander';
-import { type LedgerCommandRequest, runLedgerCommand } from '../../features/restore/ledgers/command.ts';
-import { assertSetBelongsToNode } from '../../features/restore/survey/choose-set.ts';
-import { getSetLedger } from '../../protocols/registry.ts';
+import { type LedgerCommandRequest, runLedgerCommand } from '#features/restore/ledgers/command.ts';
+import { assertSetBelongsToNode } from '#features/restore/survey/choose-set.ts';
+import { getSetLedger } from '#protocols/registry.ts';
 import type { CliContext, CommandResult, HandlerFactory } from '../command.ts';
 import { loadContext } from '../context.ts';
 

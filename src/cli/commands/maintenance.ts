@@ -1,12 +1,12 @@
 import { type Command, Option } from 'commander';
-import { MAX_MAINTENANCE_SECONDS } from '../../core/alarms/maintenance.ts';
+import { MAX_MAINTENANCE_SECONDS } from '#core/alarms/maintenance.ts';
 import {
   announceMaintenance,
   endMaintenance,
   MaintenanceJson,
   type MaintenanceRequest,
-} from '../../features/backup/maintenance.ts';
-import { PageDeadline, readPageDeadlines } from '../../features/checks/page-deadlines.ts';
+} from '#features/backup/maintenance.ts';
+import { PageDeadline, readPageDeadlines } from '#features/checks/page-deadlines.ts';
 import type { CliContext, CommandResult, HandlerFactory } from '../command.ts';
 import { loadContext } from '../context.ts';
 import { parseDuration } from '../options/durations.ts';

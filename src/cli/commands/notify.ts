@@ -1,10 +1,6 @@
 import { type Command, Option } from 'commander';
-import {
-  NotifyTestJson,
-  sendTestNotifications,
-  toNotifyTestJson,
-} from '../../features/serve/notifications/send-test.ts';
-import { sendTestThroughStack } from '../../features/serve/notifications/test-stack.ts';
+import { NotifyTestJson, sendTestNotifications, toNotifyTestJson } from '#features/serve/notifications/send-test.ts';
+import { sendTestThroughStack } from '#features/serve/notifications/test-stack.ts';
 import type { CliContext, CommandResult, HandlerFactory } from '../command.ts';
 import { loadContext } from '../context.ts';
 import { getExitCode, pickWorstExitCode } from '../exit-codes.ts';

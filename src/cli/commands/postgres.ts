@@ -1,6 +1,6 @@
 import type { Command } from 'commander';
-import { installPostgres } from '../../features/setup/install-postgres.ts';
-import { PostgresInstallJson } from '../../features/setup/json.ts';
+import { installPostgres } from '#features/setup/install-postgres.ts';
+import { PostgresInstallJson } from '#features/setup/json.ts';
 import { createBaseContext } from '../base-context.ts';
 import type { CliContext, CommandResult, HandlerFactory } from '../command.ts';
 import { formatPostgresInstall } from '../render/setup.ts';

@@ -1,9 +1,9 @@
 import { type Command, Option } from 'commander';
-import { ConfigMissing } from '../../config/missing.ts';
-import { PERIOD_UNITS } from '../../core/reports/period.ts';
-import { type WriteReportRequest, WrittenReport, writeReport } from '../../features/reports/report.ts';
-import { VerifiedReport, verifyReportOffline, verifyReportWithVault } from '../../features/reports/verify-report.ts';
-import type { VaultAccess } from '../../features/shared/context.ts';
+import { ConfigMissing } from '#config/missing.ts';
+import { PERIOD_UNITS } from '#core/reports/period.ts';
+import { type WriteReportRequest, WrittenReport, writeReport } from '#features/reports/report.ts';
+import { VerifiedReport, verifyReportOffline, verifyReportWithVault } from '#features/reports/verify-report.ts';
+import type { VaultAccess } from '#features/shared/context.ts';
 import { createBaseContext } from '../base-context.ts';
 import type { CliContext, CommandResult, HandlerFactory } from '../command.ts';
 import { loadVaultContext } from '../context.ts';

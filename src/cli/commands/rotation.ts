@@ -1,8 +1,8 @@
 import type { Command } from 'commander';
-import { type BeginRotationRequest, beginRotation, parseFingerprint } from '../../features/keys/begin.ts';
-import type { RotationCheck } from '../../features/keys/check-rotation.ts';
-import { RotationBeginJson, RotationStatusJson, toRotationCheckJson } from '../../features/keys/json.ts';
-import { recheckNewestRotationSet } from '../../features/keys/status.ts';
+import { type BeginRotationRequest, beginRotation, parseFingerprint } from '#features/keys/begin.ts';
+import type { RotationCheck } from '#features/keys/check-rotation.ts';
+import { RotationBeginJson, RotationStatusJson, toRotationCheckJson } from '#features/keys/json.ts';
+import { recheckNewestRotationSet } from '#features/keys/status.ts';
 import type { CliContext, CommandResult, HandlerFactory } from '../command.ts';
 import { loadContext } from '../context.ts';
 import { KIND_EXIT_CODES, pickWorstExitCode } from '../exit-codes.ts';

@@ -1,10 +1,10 @@
 import { type Command, InvalidArgumentError, Option } from 'commander';
-import { toSlot } from '../../core/time/schedule.ts';
-import { ServeJson, toServeJson } from '../../features/serve/json.ts';
-import type { ListenAddress } from '../../features/serve/listener.ts';
-import { hostsOnlyConsole, serveOnce, serveUntilAborted } from '../../features/serve/serve.ts';
-import type { Context } from '../../features/shared/context.ts';
-import { UsageError } from '../../features/shared/usage-error.ts';
+import { toSlot } from '#core/time/schedule.ts';
+import { ServeJson, toServeJson } from '#features/serve/json.ts';
+import type { ListenAddress } from '#features/serve/listener.ts';
+import { hostsOnlyConsole, serveOnce, serveUntilAborted } from '#features/serve/serve.ts';
+import type { Context } from '#features/shared/context.ts';
+import { UsageError } from '#features/shared/usage-error.ts';
 import type { CliContext, CommandResult, HandlerFactory } from '../command.ts';
 import { loadContext } from '../context.ts';
 import { getExitCode, pickWorstExitCode } from '../exit-codes.ts';
@@ -80,7 +80,7 @@ async function serveWithConsole(ctx: Context, { listen, consoleListen }: Options
     const remedy = 'Add `console` to the config (docs/console.md), or run `ledgerhold console` for yourself.';
     throw new UsageError('--console-listen needs sign-in, which the config does not set up', remedy);
   }
-  const { startSharedConsole } = await import('../../web/shared-server.ts');
+  const { startSharedConsole } = await import('#web/shared-server.ts');
   const starting = startSharedConsole(ctx, config, consoleListen ?? { host: '127.0.0.1', port: 7780 });
   // Without backups to take, a console that cannot start leaves nothing to do.
   if (hostsOnlyConsole(ctx) && (await starting) === undefined)

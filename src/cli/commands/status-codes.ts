@@ -1,5 +1,5 @@
-import type { Assessment } from '../../core/checks/findings.ts';
-import type { Status } from '../../core/verify/verify-report.ts';
+import type { Assessment } from '#core/checks/findings.ts';
+import type { Status } from '#core/verify/verify-report.ts';
 import type { CommandResult } from '../command.ts';
 import type { ExitCode } from '../exit-codes.ts';
 

@@ -1,14 +1,14 @@
-import type { VaultAccess } from '../../features/shared/context.ts';
-import { warnIfNotRecorded } from '../../features/shared/evidence/recording.ts';
-import { UsageError } from '../../features/shared/usage-error.ts';
-import { toVerifyJson, VerifyJson } from '../../features/verify/backups-json.ts';
-import { withStaleChains } from '../../features/verify/stale-copy.ts';
+import type { VaultAccess } from '#features/shared/context.ts';
+import { warnIfNotRecorded } from '#features/shared/evidence/recording.ts';
+import { UsageError } from '#features/shared/usage-error.ts';
+import { toVerifyJson, VerifyJson } from '#features/verify/backups-json.ts';
+import { withStaleChains } from '#features/verify/stale-copy.ts';
 import {
   type VerifyMode,
   type VerifyRequest,
   type VerifyResult,
   verifyBackups,
-} from '../../features/verify/verify-backups.ts';
+} from '#features/verify/verify-backups.ts';
 import type { CliContext, CommandResult } from '../command.ts';
 import { loadVaultContext } from '../context.ts';
 import { createFileProgressTracker } from '../render/chain/verify-progress.ts';

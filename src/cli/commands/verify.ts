@@ -1,6 +1,6 @@
 import type { Command } from 'commander';
-import { UsageError } from '../../features/shared/usage-error.ts';
-import { withoutV8NewSpaceGrowth } from '../../io/system/new-space.ts';
+import { UsageError } from '#features/shared/usage-error.ts';
+import { withoutV8NewSpaceGrowth } from '#io/system/new-space.ts';
 import type { HandlerFactory } from '../command.ts';
 import { IDENTITY_OPTION, NO_RECORD_OPTION, PUBLIC_KEY_OPTION, VAULT_OPTION } from '../options/options.ts';
 import type { VerifyFlags } from './verify-vault.ts';

@@ -1,4 +1,4 @@
-import { ConsensusStalled } from '../../core/chain/chain.ts';
+import { ConsensusStalled } from '#core/chain/chain.ts';
 import type { CliContext, CommandResult } from '../command.ts';
 import { runDeliver } from '../commands/members/deliver.ts';
 import { runDrillCommand } from '../commands/restore/drill.ts';

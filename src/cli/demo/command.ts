@@ -1,8 +1,8 @@
 import { appendFile, cp } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Command } from 'commander';
-import { RESTORE_TESTS_LINE } from '../../config/restore/restore-tests.ts';
-import { PACKAGE_ROOT } from '../../features/shared/system/package-root.ts';
+import { RESTORE_TESTS_LINE } from '#config/restore/restore-tests.ts';
+import { PACKAGE_ROOT } from '#features/shared/system/package-root.ts';
 import type { CliContext, CommandResult, HandlerFactory } from '../command.ts';
 import { runHistory } from '../commands/chain/history.ts';
 import { runDrillCommand } from '../commands/restore/drill.ts';

@@ -1,11 +1,11 @@
 import * as z from 'zod';
-import { NodeBackupJson } from '../../features/backup/json.ts';
-import { DeliverJson } from '../../features/members/json.ts';
-import { ApplyJson } from '../../features/restore/apply/json.ts';
-import { DrillJson } from '../../features/restore/drill/json.ts';
-import { RestorePlanJson } from '../../features/restore/plan/json.ts';
-import { ErrorJson } from '../../features/shared/errors/error-json.ts';
-import { VerifyJson } from '../../features/verify/backups-json.ts';
+import { NodeBackupJson } from '#features/backup/json.ts';
+import { DeliverJson } from '#features/members/json.ts';
+import { ApplyJson } from '#features/restore/apply/json.ts';
+import { DrillJson } from '#features/restore/drill/json.ts';
+import { RestorePlanJson } from '#features/restore/plan/json.ts';
+import { ErrorJson } from '#features/shared/errors/error-json.ts';
+import { VerifyJson } from '#features/verify/backups-json.ts';
 
 export const FailureJson = z.object({ error: ErrorJson.omit({ problems: true }) });
 

@@ -1,6 +1,6 @@
 import { realpathSync } from 'node:fs';
 import { delimiter, join, relative } from 'node:path';
-import { quoteShellPath } from '../../core/text/shell-quote.ts';
+import { quoteShellPath } from '#core/text/shell-quote.ts';
 import type { CliContext } from '../command.ts';
 
 /** Formats the parts of a command so that it runs in the shell from which the demo was started. */

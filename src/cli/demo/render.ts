@@ -1,4 +1,4 @@
-import { formatTable } from '../../features/shared/format.ts';
+import { formatTable } from '#features/shared/format.ts';
 import { ANVIL_PACKAGE } from './network/anvil.ts';
 import { CHAIN_NODE } from './network/config.ts';
 import { type DemoDamage, listViolations } from './results.ts';

@@ -1,5 +1,5 @@
-import { getErrorMessage } from '../../core/errors.ts';
-import { RecoveryRunJson } from '../../features/restore/run/json.ts';
+import { getErrorMessage } from '#core/errors.ts';
+import { RecoveryRunJson } from '#features/restore/run/json.ts';
 import { runRestorePlan } from '../commands/restore/plan.ts';
 import { runRestore } from '../commands/restore/run.ts';
 import { isLineOfCompletedStep } from '../render/restore/run.ts';

@@ -1,5 +1,5 @@
-import type { Finding } from '../../core/verify/proof.ts';
-import type { SetReport } from '../../core/verify/verify-report.ts';
+import type { Finding } from '#core/verify/proof.ts';
+import type { SetReport } from '#core/verify/verify-report.ts';
 import type { CommandResult } from '../command.ts';
 
 /** Shows the output of a command. Throws if its exit code is not the expected one. */

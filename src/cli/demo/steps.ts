@@ -1,4 +1,4 @@
-import { defineError } from '../../core/errors.ts';
+import { defineError } from '#core/errors.ts';
 import type { CliContext, CommandResult } from '../command.ts';
 import { createLineBasedProgressView } from '../render/progress.ts';
 import type { RunDemoStep } from './results.ts';

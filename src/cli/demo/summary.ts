@@ -1,6 +1,6 @@
-import type { LedgerHistory } from '../../core/history/json.ts';
-import { formatBytes } from '../../core/text/format-bytes.ts';
-import { formatMilliseconds } from '../../features/shared/format.ts';
+import type { LedgerHistory } from '#core/history/json.ts';
+import { formatBytes } from '#core/text/format-bytes.ts';
+import { formatMilliseconds } from '#features/shared/format.ts';
 import type { CommandResult } from '../command.ts';
 import type { PasteFormat } from './pasted-command.ts';
 import type { DemoDamage } from './results.ts';

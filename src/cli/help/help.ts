@@ -1,5 +1,5 @@
 import type { Command, Option } from 'commander';
-import { MANUAL_FOLDER } from '../../features/shared/system/package-root.ts';
+import { MANUAL_FOLDER } from '#features/shared/system/package-root.ts';
 import { EXIT_CODES } from '../exit-codes.ts';
 import { getTerminalWidth, type Streams } from '../render/screen.ts';
 import { wrapLines } from '../render/wrap.ts';

@@ -1,6 +1,6 @@
 import { InvalidArgumentError } from 'commander';
-import { formatSeconds } from '../../core/time/format-seconds.ts';
-import { Seconds, SecondsOrZero } from '../../protocols/schema/values.ts';
+import { formatSeconds } from '#core/time/format-seconds.ts';
+import { Seconds, SecondsOrZero } from '#protocols/schema/values.ts';
 
 /** Parses an option's duration into seconds. */
 export function parseDuration(text: string, schema = Seconds, maxSeconds = Number.POSITIVE_INFINITY): number {

@@ -1,4 +1,4 @@
-import type { AskSetAside } from '../../features/restore/shared/fresh-identity.ts';
+import type { AskSetAside } from '#features/restore/shared/fresh-identity.ts';
 import type { CliContext } from '../command.ts';
 
 export const SET_ASIDE_OPTION = [

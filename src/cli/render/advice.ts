@@ -1,5 +1,5 @@
-import { createStackSetup, PLAIN_SETUP, renderRemedy } from '../../core/checks/remedy.ts';
-import { MANUAL_FOLDER } from '../../features/shared/system/package-root.ts';
+import { createStackSetup, PLAIN_SETUP, renderRemedy } from '#core/checks/remedy.ts';
+import { MANUAL_FOLDER } from '#features/shared/system/package-root.ts';
 import type { RenderAdvice } from '../command.ts';
 
 /** With `stack`, each command names it. On a terminal, each page of the manual gets its full path. */

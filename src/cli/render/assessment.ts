@@ -1,10 +1,10 @@
-import { type Assessment, type HealthFinding, type Recovery, type State } from '../../core/checks/findings.ts';
-import { listProblems } from '../../core/checks/problems.ts';
-import { NEEDS } from '../../core/checks/results.ts';
-import { getNodeState, isUrgent } from '../../core/checks/verdict.ts';
-import { describeCounterpartyCounts } from '../../core/sets/commitments.ts';
-import { formatCount } from '../../core/text/format-count.ts';
-import { formatSeconds, formatTable } from '../../features/shared/format.ts';
+import { type Assessment, type HealthFinding, type Recovery, type State } from '#core/checks/findings.ts';
+import { listProblems } from '#core/checks/problems.ts';
+import { NEEDS } from '#core/checks/results.ts';
+import { getNodeState, isUrgent } from '#core/checks/verdict.ts';
+import { describeCounterpartyCounts } from '#core/sets/commitments.ts';
+import { formatCount } from '#core/text/format-count.ts';
+import { formatSeconds, formatTable } from '#features/shared/format.ts';
 import type { RenderAdvice } from '../command.ts';
 import { formatProblems } from './problems.ts';
 

@@ -1,5 +1,5 @@
 import { createLogUpdate } from 'log-update';
-import { toPrintableLine } from '../../core/text/printable.ts';
+import { toPrintableLine } from '#core/text/printable.ts';
 import type { ProgressView } from '../command.ts';
 import { formatProgress } from './progress.ts';
 import type { Sink } from './sink.ts';

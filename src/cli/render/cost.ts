@@ -1,7 +1,7 @@
-import type { MemberCost } from '../../core/cost/member-cost.ts';
-import { describeRetrievalFee, type RetrievalFee } from '../../features/checks/vault/retrieval-fees.ts';
-import { formatTable } from '../../features/shared/format.ts';
-import type { MonthlyCost } from '../../features/status/cost/cost.ts';
+import type { MemberCost } from '#core/cost/member-cost.ts';
+import { describeRetrievalFee, type RetrievalFee } from '#features/checks/vault/retrieval-fees.ts';
+import { formatTable } from '#features/shared/format.ts';
+import type { MonthlyCost } from '#features/status/cost/cost.ts';
 
 export function formatCost(cost: MonthlyCost | undefined): string[] {
   if (cost === undefined) return [];

@@ -1,8 +1,8 @@
-import type { Severity } from '../../core/checks/findings.ts';
-import { groupSymptoms, type Problem, type Symptom } from '../../core/checks/problems.ts';
-import { WORST_STATE_FIRST } from '../../core/checks/verdict.ts';
-import { formatCount } from '../../core/text/format-count.ts';
-import { type DoctorFinding, type DoctorReport, RESTART_CHECK } from '../../features/doctor/doctor.ts';
+import type { Severity } from '#core/checks/findings.ts';
+import { groupSymptoms, type Problem, type Symptom } from '#core/checks/problems.ts';
+import { WORST_STATE_FIRST } from '#core/checks/verdict.ts';
+import { formatCount } from '#core/text/format-count.ts';
+import { type DoctorFinding, type DoctorReport, RESTART_CHECK } from '#features/doctor/doctor.ts';
 import type { RenderAdvice } from '../command.ts';
 import { formatProblems, STATE_WIDTH } from './problems.ts';
 

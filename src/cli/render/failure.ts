@@ -1,5 +1,5 @@
-import { describeError } from '../../features/shared/errors/describe-error.ts';
-import { toErrorCode } from '../../features/shared/errors/error-code.ts';
+import { describeError } from '#features/shared/errors/describe-error.ts';
+import { toErrorCode } from '#features/shared/errors/error-code.ts';
 import { createAdviceRenderer } from './advice.ts';
 
 /** An error for a person: its message, causes and remedy. */

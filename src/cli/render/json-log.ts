@@ -1,6 +1,6 @@
-import type { Clock } from '../../core/ports.ts';
-import { escapeInvisible } from '../../core/text/printable.ts';
-import { startsWithSubject } from '../../core/text/subject.ts';
+import type { Clock } from '#core/ports.ts';
+import { escapeInvisible } from '#core/text/printable.ts';
+import { startsWithSubject } from '#core/text/subject.ts';
 import type { LogFormat } from '../command.ts';
 
 /** One JSON object a line. A message that starts with the name of one of `nodes` is about that node. */

@@ -1,4 +1,4 @@
-import type { SigningKeyResult } from '../../features/keys/rotate-signing-key.ts';
+import type { SigningKeyResult } from '#features/keys/rotate-signing-key.ts';
 
 export const formatKeyRotationNextSteps = (result: SigningKeyResult, configName: string): string[] => [
   'The next signing key is ready. The current key has signed it, so members need not change anything. To switch to it:',

@@ -1,6 +1,6 @@
-import type { Maintenance } from '../../core/alarms/maintenance.ts';
-import { createTimeFormatter } from '../../core/reports/period.ts';
-import type { PageDeadline } from '../../features/checks/page-deadlines.ts';
+import type { Maintenance } from '#core/alarms/maintenance.ts';
+import { createTimeFormatter } from '#core/reports/period.ts';
+import type { PageDeadline } from '#features/checks/page-deadlines.ts';
 
 const formatNodes = (all: readonly Maintenance[]): string => all.map(({ node }) => node).join(', ');
 

@@ -1,5 +1,5 @@
-import type { ReceiverTest } from '../../features/serve/notifications/send-test.ts';
-import { formatTable } from '../../features/shared/format.ts';
+import type { ReceiverTest } from '#features/serve/notifications/send-test.ts';
+import { formatTable } from '#features/shared/format.ts';
 import type { RenderAdvice } from '../command.ts';
 
 export function formatNotifyTest(tests: readonly ReceiverTest[], render: RenderAdvice, isOfStack = false): string[] {

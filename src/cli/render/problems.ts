@@ -1,4 +1,4 @@
-import { describeProblem, type Problem, type Symptom } from '../../core/checks/problems.ts';
+import { describeProblem, type Problem, type Symptom } from '#core/checks/problems.ts';
 import type { RenderAdvice } from '../command.ts';
 
 export interface ProblemLayout<S extends Symptom> {

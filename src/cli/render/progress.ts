@@ -1,5 +1,5 @@
-import { formatBytes } from '../../core/text/format-bytes.ts';
-import { formatSeconds } from '../../features/shared/format.ts';
+import { formatBytes } from '#core/text/format-bytes.ts';
+import { formatSeconds } from '#features/shared/format.ts';
 import type { ProgressView, ShownProgress } from '../command.ts';
 
 /** The shortest time between two lines of a task, to keep logs small. */

@@ -1,10 +1,10 @@
 import { basename } from 'node:path';
-import { createTimeFormatter } from '../../core/reports/period.ts';
-import { type Control, RESULT_LABELS, type Report } from '../../core/reports/report.ts';
-import { formatCount } from '../../core/text/format-count.ts';
-import type { WrittenReport } from '../../features/reports/report.ts';
-import type { VerifiedReport } from '../../features/reports/verify-report.ts';
-import { formatTable } from '../../features/shared/format.ts';
+import { createTimeFormatter } from '#core/reports/period.ts';
+import { type Control, RESULT_LABELS, type Report } from '#core/reports/report.ts';
+import { formatCount } from '#core/text/format-count.ts';
+import type { WrittenReport } from '#features/reports/report.ts';
+import type { VerifiedReport } from '#features/reports/verify-report.ts';
+import { formatTable } from '#features/shared/format.ts';
 import type { RenderAdvice } from '../command.ts';
 
 const MAX_ROWS_PER_CONTROL = 3;

@@ -1,6 +1,6 @@
-import { formatSetId } from '../../core/names.ts';
-import type { RotationCheck } from '../../features/keys/check-rotation.ts';
-import { formatTable } from '../../features/shared/format.ts';
+import { formatSetId } from '#core/names.ts';
+import type { RotationCheck } from '#features/keys/check-rotation.ts';
+import { formatTable } from '#features/shared/format.ts';
 import type { RenderAdvice } from '../command.ts';
 
 export const formatNoRotationBackupWarning = (node: string, render: RenderAdvice): string[] => [

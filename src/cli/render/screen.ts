@@ -1,6 +1,6 @@
 import { isAbsolute } from 'node:path';
-import { LedgerholdError } from '../../core/errors.ts';
-import { escapeInvisible, toPrintableLine } from '../../core/text/printable.ts';
+import { LedgerholdError } from '#core/errors.ts';
+import { escapeInvisible, toPrintableLine } from '#core/text/printable.ts';
 import type { CliContext, CommandResult, GlobalFlags, LogFormat, Span, TerminalView } from '../command.ts';
 import { createAdviceRenderer } from './advice.ts';
 import { colorStateWords, paint, shouldUseColor } from './color.ts';

@@ -1,9 +1,9 @@
-import { groupSymptoms, toSymptom } from '../../core/checks/problems.ts';
-import { formatCause, getCause } from '../../core/checks/results.ts';
-import { getErrorMessage, LedgerholdError } from '../../core/errors.ts';
-import { type ServeResult } from '../../features/serve/serve.ts';
-import { describeOrder, hasRaised, type RunResult, type SlotResult } from '../../features/serve/slots/slot-work.ts';
-import { describeError } from '../../features/shared/errors/describe-error.ts';
+import { groupSymptoms, toSymptom } from '#core/checks/problems.ts';
+import { formatCause, getCause } from '#core/checks/results.ts';
+import { getErrorMessage, LedgerholdError } from '#core/errors.ts';
+import { type ServeResult } from '#features/serve/serve.ts';
+import { describeOrder, hasRaised, type RunResult, type SlotResult } from '#features/serve/slots/slot-work.ts';
+import { describeError } from '#features/shared/errors/describe-error.ts';
 import type { RenderAdvice } from '../command.ts';
 import { formatProblems } from './problems.ts';
 

@@ -1,11 +1,11 @@
-import type { Comparison } from '../../core/sets/positions.ts';
-import { formatBytes } from '../../core/text/format-bytes.ts';
-import { formatCount } from '../../core/text/format-count.ts';
-import { COLD, isColdFinding } from '../../core/verify/cold.ts';
-import { FILE_CODES, type Finding } from '../../core/verify/proof.ts';
-import type { MemberReport, SetReport } from '../../core/verify/verify-report.ts';
-import type { VerifyResult } from '../../features/verify/verify-backups.ts';
-import type { HistoryReport } from '../../vault/chain/verify-history.ts';
+import type { Comparison } from '#core/sets/positions.ts';
+import { formatBytes } from '#core/text/format-bytes.ts';
+import { formatCount } from '#core/text/format-count.ts';
+import { COLD, isColdFinding } from '#core/verify/cold.ts';
+import { FILE_CODES, type Finding } from '#core/verify/proof.ts';
+import type { MemberReport, SetReport } from '#core/verify/verify-report.ts';
+import type { VerifyResult } from '#features/verify/verify-backups.ts';
+import type { HistoryReport } from '#vault/chain/verify-history.ts';
 import type { RenderAdvice } from '../command.ts';
 
 /** The verdict, each problem, and what was not checked. */

@@ -1,5 +1,5 @@
-import { NodeName } from '../../core/names.ts';
-import { formatSeconds } from '../../core/time/format-seconds.ts';
+import { NodeName } from '#core/names.ts';
+import { formatSeconds } from '#core/time/format-seconds.ts';
 import type { SetNode } from '../nodes.ts';
 import { isSetNode } from '../order.ts';
 import type { Config } from '../schema.ts';

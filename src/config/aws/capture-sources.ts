@@ -1,8 +1,8 @@
-import type { CaptureSource, CaptureSources } from '../../core/aws/capture-sources.ts';
-import { type DumpLogin, DumpSource } from '../../core/aws/dump-task.ts';
-import type { ComponentName } from '../../core/names.ts';
-import { splitPostgresHosts } from '../../core/parsing/normalize-url.ts';
-import { getSetLedger, listNonDatabaseComponents } from '../../protocols/registry.ts';
+import type { CaptureSource, CaptureSources } from '#core/aws/capture-sources.ts';
+import { type DumpLogin, DumpSource } from '#core/aws/dump-task.ts';
+import type { ComponentName } from '#core/names.ts';
+import { splitPostgresHosts } from '#core/parsing/normalize-url.ts';
+import { getSetLedger, listNonDatabaseComponents } from '#protocols/registry.ts';
 import { getDeploymentIfChainRunsOnAws, runsOnAws } from '../from-aws.ts';
 import type { AnyNode, ComponentConfig, PostgresConfig, SetNode } from '../nodes.ts';
 import { isChainNode, isSetNode } from '../order.ts';

@@ -1,8 +1,8 @@
-import { CLASS_PRICES } from '../../core/cost/class-prices.ts';
-import { getMonthlyRetrievalPrice, type Transition } from '../../core/cost/cold-storage-cost.ts';
-import { listKeptAgesAfterDays } from '../../core/retention/retention-estimate.ts';
-import { isS3ArchiveClass } from '../../core/storage/storage-classes.ts';
-import { DAY_SECONDS } from '../../core/time/schedule.ts';
+import { CLASS_PRICES } from '#core/cost/class-prices.ts';
+import { getMonthlyRetrievalPrice, type Transition } from '#core/cost/cold-storage-cost.ts';
+import { listKeptAgesAfterDays } from '#core/retention/retention-estimate.ts';
+import { isS3ArchiveClass } from '#core/storage/storage-classes.ts';
+import { DAY_SECONDS } from '#core/time/schedule.ts';
 import type { AnyNode } from '../nodes.ts';
 import { isChainNode } from '../order.ts';
 import type { Config } from '../schema.ts';

@@ -1,7 +1,7 @@
-import { getMaxLossSeconds } from '../../core/alarms/alarms.ts';
-import { FILE_COPY_LAG_SECONDS, MAX_CONCURRENT_COPIES, MAX_COPY_LAG_SECONDS } from '../../core/copies/copies.ts';
-import { SnapshotKind } from '../../core/snapshots/snapshots.ts';
-import { formatSeconds } from '../../core/time/format-seconds.ts';
+import { getMaxLossSeconds } from '#core/alarms/alarms.ts';
+import { FILE_COPY_LAG_SECONDS, MAX_CONCURRENT_COPIES, MAX_COPY_LAG_SECONDS } from '#core/copies/copies.ts';
+import { SnapshotKind } from '#core/snapshots/snapshots.ts';
+import { formatSeconds } from '#core/time/format-seconds.ts';
 import { isSecondVaultCopiedOnAws, usesIntermediateCopies } from '../from-aws.ts';
 import type { SetNode } from '../nodes.ts';
 import { isSetNode } from '../order.ts';

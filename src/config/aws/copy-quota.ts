@@ -1,6 +1,6 @@
-import { describeKeptBackups, type SnapshotBudget, SUGGESTED_POLICIES } from '../../core/retention/snapshot-budget.ts';
-import { formatRetention, type RetentionPolicy } from '../../core/sets/retention-policy.ts';
-import { formatQuotaRequest, getQuotaWithRoom } from '../../core/snapshots/quota.ts';
+import { describeKeptBackups, type SnapshotBudget, SUGGESTED_POLICIES } from '#core/retention/snapshot-budget.ts';
+import { formatRetention, type RetentionPolicy } from '#core/sets/retention-policy.ts';
+import { formatQuotaRequest, getQuotaWithRoom } from '#core/snapshots/quota.ts';
 import type { Config } from '../schema.ts';
 import { computeCopyBudgets, getCopyLimits } from './snapshots.ts';
 

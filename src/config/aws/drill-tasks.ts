@@ -1,6 +1,6 @@
-import { DrillTaskSize } from '../../core/drills/task.ts';
-import type { NodeName } from '../../core/names.ts';
-import { pickStorageArgs } from '../../protocols/ethereum/restore/storage.ts';
+import { DrillTaskSize } from '#core/drills/task.ts';
+import type { NodeName } from '#core/names.ts';
+import { pickStorageArgs } from '#protocols/ethereum/restore/storage.ts';
 import type { TestVpc, VpcPlacement } from '../nodes.ts';
 import { isChainNode } from '../order.ts';
 import type { Config } from '../schema.ts';

@@ -1,4 +1,4 @@
-import type { NodeName } from '../../core/names.ts';
+import type { NodeName } from '#core/names.ts';
 import { isSetNode } from '../order.ts';
 import type { Config } from '../schema.ts';
 import { omitArchives } from '../sets/archives.ts';

@@ -1,6 +1,6 @@
-import { toWorkloadScope } from '../../core/restore/deployments.ts';
-import type { EksScope } from '../../core/restore/eks-function.ts';
-import type { ProbePlacement } from '../../protocols/schema/node-fields.ts';
+import { toWorkloadScope } from '#core/restore/deployments.ts';
+import type { EksScope } from '#core/restore/eks-function.ts';
+import type { ProbePlacement } from '#protocols/schema/node-fields.ts';
 import type { AnyNode } from '../nodes.ts';
 import { isSetNode } from '../order.ts';
 import type { Config } from '../schema.ts';

@@ -1,5 +1,5 @@
-import { computeCaptureEnvironmentBytes, ENVIRONMENT_LIMIT } from '../../core/aws/capture-environment.ts';
-import type { CaptureSources } from '../../core/aws/capture-sources.ts';
+import { computeCaptureEnvironmentBytes, ENVIRONMENT_LIMIT } from '#core/aws/capture-environment.ts';
+import type { CaptureSources } from '#core/aws/capture-sources.ts';
 import type { SetNode, VpcPlacement } from '../nodes.ts';
 import { isSetNode } from '../order.ts';
 import type { Config } from '../schema.ts';

@@ -1,7 +1,7 @@
-import { ENVIRONMENT_LIMIT } from '../../core/aws/capture-environment.ts';
-import type { ProbedDatabase, ProbedNode } from '../../core/aws/probe.ts';
-import { getSetLedger } from '../../protocols/registry.ts';
-import type { ProbePlacement } from '../../protocols/schema/node-fields.ts';
+import { ENVIRONMENT_LIMIT } from '#core/aws/capture-environment.ts';
+import type { ProbedDatabase, ProbedNode } from '#core/aws/probe.ts';
+import { getSetLedger } from '#protocols/registry.ts';
+import type { ProbePlacement } from '#protocols/schema/node-fields.ts';
 import type { ComponentConfig, SetNode } from '../nodes.ts';
 import { isSetNode } from '../order.ts';
 import type { Config } from '../schema.ts';

@@ -1,7 +1,7 @@
 import { isIP } from 'node:net';
-import type { CaptureSource } from '../../core/aws/capture-sources.ts';
-import { TASK_STANDBY_REMEDY } from '../../core/aws/dump-task.ts';
-import { isUsualRegionName } from '../../core/aws/partitions.ts';
+import type { CaptureSource } from '#core/aws/capture-sources.ts';
+import { TASK_STANDBY_REMEDY } from '#core/aws/dump-task.ts';
+import { isUsualRegionName } from '#core/aws/partitions.ts';
 import { canLambdaReadRpcSettings, isSecondVaultCopiedOnAws } from '../from-aws.ts';
 import type { EthereumNode, SetNode } from '../nodes.ts';
 import { isChainNode } from '../order.ts';

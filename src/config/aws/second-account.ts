@@ -1,7 +1,7 @@
-import { getKeyAlias } from '../../core/aws/deployed-names.ts';
-import { getRegionPartition } from '../../core/aws/partitions.ts';
-import { getAlgorithm } from '../../core/storage/server-side-encryption.ts';
-import { hasKeySecrets } from '../../protocols/schema/chain-node.ts';
+import { getKeyAlias } from '#core/aws/deployed-names.ts';
+import { getRegionPartition } from '#core/aws/partitions.ts';
+import { getAlgorithm } from '#core/storage/server-side-encryption.ts';
+import { hasKeySecrets } from '#protocols/schema/chain-node.ts';
 import { isChainNode, isSetNode } from '../order.ts';
 import type { Config } from '../schema.ts';
 import { findSecretReferences } from '../secrets.ts';

@@ -1,6 +1,6 @@
-import { ComponentName } from '../../core/names.ts';
-import { ASSUMED_TURN_SECONDS, type SharedServers } from '../../core/snapshots/turns.ts';
-import { formatSeconds } from '../../core/time/format-seconds.ts';
+import { ComponentName } from '#core/names.ts';
+import { ASSUMED_TURN_SECONDS, type SharedServers } from '#core/snapshots/turns.ts';
+import { formatSeconds } from '#core/time/format-seconds.ts';
 import type { SetNode } from '../nodes.ts';
 import { isSetNode } from '../order.ts';
 import type { Config } from '../schema.ts';

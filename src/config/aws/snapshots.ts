@@ -1,5 +1,5 @@
-import { MIN_COPY_AGE_SECONDS } from '../../core/copies/copy-retention.ts';
-import { getOwnRetentions, getPruningWindows } from '../../core/retention/node-settings.ts';
+import { MIN_COPY_AGE_SECONDS } from '#core/copies/copy-retention.ts';
+import { getOwnRetentions, getPruningWindows } from '#core/retention/node-settings.ts';
 import {
   computeSnapshotBudgets,
   countMaxSnapshots,
@@ -9,9 +9,9 @@ import {
   type SnapshotBudget,
   type SnapshotLimits,
   type SnapshotNode,
-} from '../../core/retention/snapshot-budget.ts';
-import type { RetentionPolicy } from '../../core/sets/retention-policy.ts';
-import type { DeclaredQuotas } from '../../core/snapshots/quota.ts';
+} from '#core/retention/snapshot-budget.ts';
+import type { RetentionPolicy } from '#core/sets/retention-policy.ts';
+import type { DeclaredQuotas } from '#core/snapshots/quota.ts';
 import { isSecondVaultCopiedOnAws, usesIntermediateCopies } from '../from-aws.ts';
 import type { Config, SnapshotQuota } from '../schema.ts';
 import { getBackupNodes } from '../sets/backup-nodes.ts';

@@ -1,5 +1,5 @@
-import type { CaptureSource } from '../../core/aws/capture-sources.ts';
-import type { RouteNeeds } from '../../core/aws/vpc-routes.ts';
+import type { CaptureSource } from '#core/aws/capture-sources.ts';
+import type { RouteNeeds } from '#core/aws/vpc-routes.ts';
 import { isSecondVaultCopiedOnAws } from '../from-aws.ts';
 import { isChainNode, isSetNode } from '../order.ts';
 import type { Config } from '../schema.ts';

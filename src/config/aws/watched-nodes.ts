@@ -1,8 +1,8 @@
-import { type CaptureSources, listCaptureSecretArns } from '../../core/aws/capture-sources.ts';
-import { getIdentitiesSecretName } from '../../core/aws/deployed-names.ts';
-import type { WatchedNode } from '../../core/checks/watched-node.ts';
-import { areKeptInDump } from '../../core/sets/absent-identities.ts';
-import { getComponentSecretName } from '../../core/sets/identities-secret.ts';
+import { type CaptureSources, listCaptureSecretArns } from '#core/aws/capture-sources.ts';
+import { getIdentitiesSecretName } from '#core/aws/deployed-names.ts';
+import type { WatchedNode } from '#core/checks/watched-node.ts';
+import { areKeptInDump } from '#core/sets/absent-identities.ts';
+import { getComponentSecretName } from '#core/sets/identities-secret.ts';
 import type { BackupNode } from '../sets/backup-nodes.ts';
 
 /** What the watchdog must know about scheduled nodes. */

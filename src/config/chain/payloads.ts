@@ -1,4 +1,4 @@
-import { getLedger } from '../../protocols/registry.ts';
+import { getLedger } from '#protocols/registry.ts';
 import type { AnyNode, EthereumNode, SetNode } from '../nodes.ts';
 
 /** The components that are captured after each run of a chain, as a separate node. Undefined for other nodes. */

@@ -1,5 +1,5 @@
-import type { NodeObjectives } from '../../core/reports/report.ts';
-import { getSetLedger } from '../../protocols/registry.ts';
+import type { NodeObjectives } from '#core/reports/report.ts';
+import { getSetLedger } from '#protocols/registry.ts';
 import type { AnyNode } from '../nodes.ts';
 import { isSetNode } from '../order.ts';
 import type { Config } from '../schema.ts';

@@ -1,6 +1,6 @@
-import type { ReportPolicy } from '../../core/reports/report.ts';
-import { getPruningWindows } from '../../core/retention/node-settings.ts';
-import { toLockPolicy } from '../../core/storage/object-lock.ts';
+import type { ReportPolicy } from '#core/reports/report.ts';
+import { getPruningWindows } from '#core/retention/node-settings.ts';
+import { toLockPolicy } from '#core/storage/object-lock.ts';
 import { listChainCompanionNodes } from '../chain/payloads.ts';
 import { isChainNode } from '../order.ts';
 import type { Config } from '../schema.ts';

@@ -1,5 +1,5 @@
-import type { Protocol } from '../../protocols/protocol.ts';
-import { getProtocol } from '../../protocols/registry.ts';
+import type { Protocol } from '#protocols/protocol.ts';
+import { getProtocol } from '#protocols/registry.ts';
 import type { AnyNode } from '../nodes.ts';
 
 type AgeLimit = Pick<Protocol['restore'], 'maxAgeDays' | 'maxAgeReason'>;

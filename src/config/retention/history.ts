@@ -1,5 +1,5 @@
-import { getHistoryUnit } from '../../core/history/range.ts';
-import type { ComponentConfig, SetNode } from '../../protocols/schema/node-schema.ts';
+import { getHistoryUnit } from '#core/history/range.ts';
+import type { ComponentConfig, SetNode } from '#protocols/schema/node-schema.ts';
 import type { AnyNode } from '../nodes.ts';
 import { isSetNode } from '../order.ts';
 import type { Config } from '../schema.ts';

@@ -1,7 +1,7 @@
-import { keepsAll, PERIODS, type RetentionPolicy } from '../../core/sets/retention-policy.ts';
-import { type LockSettings, toLockPolicy } from '../../core/storage/object-lock.ts';
-import { formatCount } from '../../core/text/format-count.ts';
-import { DAY_SECONDS } from '../../core/time/schedule.ts';
+import { keepsAll, PERIODS, type RetentionPolicy } from '#core/sets/retention-policy.ts';
+import { type LockSettings, toLockPolicy } from '#core/storage/object-lock.ts';
+import { formatCount } from '#core/text/format-count.ts';
+import { DAY_SECONDS } from '#core/time/schedule.ts';
 import { isSecondVaultCopiedOnAws } from '../from-aws.ts';
 import type { AnyNode } from '../nodes.ts';
 import { isChainNode } from '../order.ts';

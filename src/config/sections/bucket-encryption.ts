@@ -1,6 +1,6 @@
-import { KEY_ARN } from '../../core/aws/partitions.ts';
-import { getAlgorithm, getKmsKey, type ServerSideEncryption } from '../../core/storage/server-side-encryption.ts';
-import type { S3Settings } from '../../stores/s3/kind.ts';
+import { KEY_ARN } from '#core/aws/partitions.ts';
+import { getAlgorithm, getKmsKey, type ServerSideEncryption } from '#core/storage/server-side-encryption.ts';
+import type { S3Settings } from '#stores/s3/kind.ts';
 
 type Settings = Pick<S3Settings, 'account' | 'region' | 'endpoint' | 'serverSideEncryption'>;
 

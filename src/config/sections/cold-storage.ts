@@ -1,6 +1,6 @@
 import * as z from 'zod';
-import { TransitionClass } from '../../core/storage/storage-classes.ts';
-import { LongDays } from '../../stores/s3/kind.ts';
+import { TransitionClass } from '#core/storage/storage-classes.ts';
+import { LongDays } from '#stores/s3/kind.ts';
 
 /** S3's minimum for Standard-IA. It also gives the read-back time to verify a copy before it is archived. */
 const MIN_DAYS = 30;

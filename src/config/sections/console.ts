@@ -1,6 +1,6 @@
 import * as z from 'zod';
-import { isLoopbackHost } from '../../core/parsing/loopback.ts';
-import { Seconds, Secret, ServiceUrl } from '../../protocols/schema/values.ts';
+import { isLoopbackHost } from '#core/parsing/loopback.ts';
+import { Seconds, Secret, ServiceUrl } from '#protocols/schema/values.ts';
 
 const SecureUrl = ServiceUrl.refine(
   (url) => !/^http:/i.test(url) || isLoopbackHost(URL.parse(url)?.hostname ?? ''),

@@ -1,5 +1,5 @@
-import type { Layout } from '../../protocols/canton/orderer/layout.ts';
-import { formatVolumeLocation } from '../../protocols/schema/volumes.ts';
+import type { Layout } from '#protocols/canton/orderer/layout.ts';
+import { formatVolumeLocation } from '#protocols/schema/volumes.ts';
 import type { ComponentConfig, SetNode } from '../nodes.ts';
 
 /** Which databases of a node are in one snapshot or physical backup. */

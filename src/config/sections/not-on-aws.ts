@@ -1,5 +1,5 @@
-import { defineError } from '../../core/errors.ts';
-import { getLedger } from '../../protocols/registry.ts';
+import { defineError } from '#core/errors.ts';
+import { getLedger } from '#protocols/registry.ts';
 import type { AnyNode, SetNode } from '../nodes.ts';
 
 /** Returns the reason why an AWS deployment cannot back up this node, or undefined if it can. */

@@ -1,5 +1,5 @@
 import * as z from 'zod';
-import { Secret } from '../../protocols/schema/values.ts';
+import { Secret } from '#protocols/schema/values.ts';
 
 export const Smtp = z
   .strictObject({

@@ -1,6 +1,6 @@
-import { listPairedDumps } from '../../protocols/canton/orderer/layout.ts';
-import { hasPeersByDefault } from '../../protocols/canton/orderer/outlook.ts';
-import { getProtocol } from '../../protocols/registry.ts';
+import { listPairedDumps } from '#protocols/canton/orderer/layout.ts';
+import { hasPeersByDefault } from '#protocols/canton/orderer/outlook.ts';
+import { getProtocol } from '#protocols/registry.ts';
 import type { SetNode } from '../nodes.ts';
 import type { Path, PathProblem } from '../yaml/source-map.ts';
 import { getLayout } from './layout.ts';

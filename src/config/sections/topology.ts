@@ -1,7 +1,7 @@
-import type { CaptureComponent, OneMoment } from '../../core/sets/waves.ts';
-import { formatSuggestion } from '../../core/text/nearest.ts';
-import type { Protocol } from '../../protocols/protocol.ts';
-import { getSetLedger } from '../../protocols/registry.ts';
+import type { CaptureComponent, OneMoment } from '#core/sets/waves.ts';
+import { formatSuggestion } from '#core/text/nearest.ts';
+import type { Protocol } from '#protocols/protocol.ts';
+import { getSetLedger } from '#protocols/registry.ts';
 import type { SetNode } from '../nodes.ts';
 import type { Path, PathProblem } from '../yaml/source-map.ts';
 

@@ -1,5 +1,5 @@
-import { NodeName } from '../../core/names.ts';
-import { getSetLedger } from '../../protocols/registry.ts';
+import { NodeName } from '#core/names.ts';
+import { getSetLedger } from '#protocols/registry.ts';
 import type { AnyNode, ComponentConfig, SetNode } from '../nodes.ts';
 import { isSetNode } from '../order.ts';
 import type { Config } from '../schema.ts';

@@ -1,7 +1,7 @@
-import type { NetworkName } from '../../core/names.ts';
-import type { Mode } from '../../core/replication/posture.ts';
-import type { RunRequest } from '../../core/sets/run.ts';
-import { listMutedCounterparties } from '../../protocols/canton/counterparties.ts';
+import type { NetworkName } from '#core/names.ts';
+import type { Mode } from '#core/replication/posture.ts';
+import type { RunRequest } from '#core/sets/run.ts';
+import { listMutedCounterparties } from '#protocols/canton/counterparties.ts';
 import type { SetNode } from '../nodes.ts';
 import { getComponents, isSetNode, toRunComponent } from '../order.ts';
 import type { Config } from '../schema.ts';

@@ -1,7 +1,7 @@
-import { splitPostgresHosts } from '../../core/parsing/normalize-url.ts';
-import type { ConcurrentDumps } from '../../core/sets/dump-jobs.ts';
-import { sortIntoWaves } from '../../core/sets/waves.ts';
-import { getProtocol } from '../../protocols/registry.ts';
+import { splitPostgresHosts } from '#core/parsing/normalize-url.ts';
+import type { ConcurrentDumps } from '#core/sets/dump-jobs.ts';
+import { sortIntoWaves } from '#core/sets/waves.ts';
+import { getProtocol } from '#protocols/registry.ts';
 import type { ComponentConfig, SetNode } from '../nodes.ts';
 import { getComponents } from '../order.ts';
 import { getLayout } from '../sections/layout.ts';

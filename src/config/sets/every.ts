@@ -1,7 +1,7 @@
-import { ChainSettings } from '../../core/chain/settings.ts';
-import { type RecordedSchedule, toRecordedSchedule } from '../../core/time/recorded-schedule.ts';
-import { DAY_SECONDS } from '../../core/time/schedule.ts';
-import { getProtocol } from '../../protocols/registry.ts';
+import { ChainSettings } from '#core/chain/settings.ts';
+import { type RecordedSchedule, toRecordedSchedule } from '#core/time/recorded-schedule.ts';
+import { DAY_SECONDS } from '#core/time/schedule.ts';
+import { getProtocol } from '#protocols/registry.ts';
 import type { AnyNode, EthereumNode } from '../nodes.ts';
 import { isChainNode } from '../order.ts';
 import type { Config } from '../schema.ts';

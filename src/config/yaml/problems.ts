@@ -1,6 +1,6 @@
 import type * as z from 'zod';
-import { findNearestWord } from '../../core/text/nearest.ts';
-import { ADD_UNIT } from '../../protocols/schema/values.ts';
+import { findNearestWord } from '#core/text/nearest.ts';
+import { ADD_UNIT } from '#protocols/schema/values.ts';
 import type { ConfigProblem, Path, SourceMap } from './source-map.ts';
 
 /** The message for a required key that is absent. */

@@ -14,8 +14,8 @@ import {
   Parser,
   visit,
 } from 'yaml';
-import { parseAccountId } from '../../core/aws/partitions.ts';
-import { MAX_CONFIG_DEPTH, MAX_CONFIG_VALUES, MAX_EXPANDED_CONFIG_VALUES } from '../../core/parsing/input-limits.ts';
+import { parseAccountId } from '#core/aws/partitions.ts';
+import { MAX_CONFIG_DEPTH, MAX_CONFIG_VALUES, MAX_EXPANDED_CONFIG_VALUES } from '#core/parsing/input-limits.ts';
 
 /** A problem with the text of a config. `pos` begins with its offset. */
 export interface TextProblem {

@@ -1,11 +1,11 @@
 import { join } from 'node:path';
-import type { SetNode } from '../../config/nodes.ts';
-import { isSetNode } from '../../config/order.ts';
-import { omitSecretVariables } from '../../config/secrets.ts';
-import type { LedgerholdError } from '../../core/errors.ts';
-import type { Clock } from '../../core/ports.ts';
-import { runDetachedCommandOrThrow } from '../../io/process/command.ts';
-import { getSetLedger, listNonDatabaseComponents } from '../../protocols/registry.ts';
+import type { SetNode } from '#config/nodes.ts';
+import { isSetNode } from '#config/order.ts';
+import { omitSecretVariables } from '#config/secrets.ts';
+import type { LedgerholdError } from '#core/errors.ts';
+import type { Clock } from '#core/ports.ts';
+import { runDetachedCommandOrThrow } from '#io/process/command.ts';
+import { getSetLedger, listNonDatabaseComponents } from '#protocols/registry.ts';
 import type { LoadedConfig } from '../shared/config.ts';
 import { createNodePorts } from '../shared/ledgers/ledger-ports.ts';
 import { findConfigStateFolders } from '../shared/state.ts';

@@ -1,10 +1,10 @@
 import { hostname } from 'node:os';
-import { formatIsoSeconds } from '../../core/names.ts';
-import { HOLD_PLACED, WAIT_BEGAN_AT } from '../../core/restore/notes/step-memory.ts';
-import { type Vault, VaultUnavailable } from '../../core/vault.ts';
-import { memoize } from '../../io/async/memoize.ts';
-import { VaultReadOnly } from '../../vault/access/as-of.ts';
-import { placeRetentionHold } from '../../vault/sets/holds.ts';
+import { formatIsoSeconds } from '#core/names.ts';
+import { HOLD_PLACED, WAIT_BEGAN_AT } from '#core/restore/notes/step-memory.ts';
+import { type Vault, VaultUnavailable } from '#core/vault.ts';
+import { memoize } from '#io/async/memoize.ts';
+import { VaultReadOnly } from '#vault/access/as-of.ts';
+import { placeRetentionHold } from '#vault/sets/holds.ts';
 import type { BaseContext } from '../shared/context.ts';
 import { getStepMemory, getWaitStart, Yielded } from '../shared/system/invocation.ts';
 

@@ -1,8 +1,8 @@
-import { type Execution, type Executions, isExecutionArn } from '../../core/aws/executions.ts';
-import type { Lease } from '../../core/sets/manifest.ts';
-import type { Vault } from '../../core/vault.ts';
-import { mapConcurrent } from '../../io/async/map-concurrent.ts';
-import { getAttemptPrefix } from '../../vault/layout/layout.ts';
+import { type Execution, type Executions, isExecutionArn } from '#core/aws/executions.ts';
+import type { Lease } from '#core/sets/manifest.ts';
+import type { Vault } from '#core/vault.ts';
+import { mapConcurrent } from '#io/async/map-concurrent.ts';
+import { getAttemptPrefix } from '#vault/layout/layout.ts';
 import type { NodeBackupStatus } from './node-status.ts';
 
 /** The current step of a node's run. */

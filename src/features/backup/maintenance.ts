@@ -1,15 +1,15 @@
 import * as z from 'zod';
-import { getChainCompanionNode } from '../../config/chain/payloads.ts';
+import { getChainCompanionNode } from '#config/chain/payloads.ts';
 import {
   findOpenMaintenance,
   MAX_MAINTENANCE_SECONDS,
   MAX_REASON_LENGTH,
   Maintenance,
-} from '../../core/alarms/maintenance.ts';
-import { type NodeName, toInstant } from '../../core/names.ts';
-import { toPrintableLine } from '../../core/text/printable.ts';
-import { resolveTrustedKeys } from '../../vault/logs/trust.ts';
-import { type MaintenanceWriter, updateMaintenance } from '../../vault/records/maintenance.ts';
+} from '#core/alarms/maintenance.ts';
+import { type NodeName, toInstant } from '#core/names.ts';
+import { toPrintableLine } from '#core/text/printable.ts';
+import { resolveTrustedKeys } from '#vault/logs/trust.ts';
+import { type MaintenanceWriter, updateMaintenance } from '#vault/records/maintenance.ts';
 import { openSigner, requireNamedOrOnlyNode } from '../shared/config.ts';
 import type { Context } from '../shared/context.ts';
 import { formatCallerName } from '../shared/requests/caller.ts';

@@ -1,7 +1,7 @@
-import type { SetNode } from '../../config/nodes.ts';
-import type { Vault } from '../../core/vault.ts';
-import { listNonDatabaseComponents } from '../../protocols/registry.ts';
-import { readNewestTakeover } from '../../vault/records/takeovers.ts';
+import type { SetNode } from '#config/nodes.ts';
+import type { Vault } from '#core/vault.ts';
+import { listNonDatabaseComponents } from '#protocols/registry.ts';
+import { readNewestTakeover } from '#vault/records/takeovers.ts';
 
 /**
  * Warns if the config names another address than the one to which a restore last gave the node's keys: that is probably

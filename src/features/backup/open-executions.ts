@@ -1,7 +1,7 @@
-import { groupNodesIntoStacks, type NodeGroup } from '../../config/aws/node-groups.ts';
-import type { Config } from '../../config/schema.ts';
-import { getBackupMachineName } from '../../core/aws/deployed-names.ts';
-import type { Executions } from '../../core/aws/executions.ts';
+import { groupNodesIntoStacks, type NodeGroup } from '#config/aws/node-groups.ts';
+import type { Config } from '#config/schema.ts';
+import { getBackupMachineName } from '#core/aws/deployed-names.ts';
+import type { Executions } from '#core/aws/executions.ts';
 import { NotSupportedYet } from '../shared/config.ts';
 
 /**
@@ -30,6 +30,6 @@ async function openExecutionsClientForGroup({ aws, network }: Config, group: num
   if (aws === undefined) {
     throw new NotSupportedYet('the config does not say where it is deployed', 'Give aws: { account, region }.');
   }
-  const { createDeploymentExecutionsClient } = await import('../../aws/deployment/executions.ts');
+  const { createDeploymentExecutionsClient } = await import('#aws/deployment/executions.ts');
   return createDeploymentExecutionsClient(aws, getBackupMachineName(network, group));
 }

@@ -1,8 +1,8 @@
-import type { AnyNode } from '../../config/nodes.ts';
-import type { Config } from '../../config/schema.ts';
-import { getIntervalSeconds } from '../../config/sets/every.ts';
-import { getPruningWindows } from '../../core/retention/node-settings.ts';
-import type { NodeOutlook } from '../../vault/read-back/load.ts';
+import type { AnyNode } from '#config/nodes.ts';
+import type { Config } from '#config/schema.ts';
+import { getIntervalSeconds } from '#config/sets/every.ts';
+import { getPruningWindows } from '#core/retention/node-settings.ts';
+import type { NodeOutlook } from '#vault/read-back/load.ts';
 import { findRetentionPolicy } from './snapshot-budget.ts';
 
 /** How often a node is backed up, and how long each vault keeps its backups. */

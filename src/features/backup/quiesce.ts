@@ -1,13 +1,13 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { ServerOrder } from '../../aws/snapshots/servers.ts';
-import type { CaptureOrder } from '../../core/ports.ts';
-import type { Captured } from '../../core/sets/receipts.ts';
-import type { PendingSnapshot, VolumeSnapshotContext } from '../../core/sets/volumes.ts';
-import { SourceUnusable } from '../../core/snapshots/rds.ts';
-import { type PostgresSource, parseConnection } from '../../io/postgres/connection.ts';
-import { openSession } from '../../io/postgres/sessions/session.ts';
-import { createValidatingPositionReader } from '../../protocols/readers/position-reader.ts';
-import { getSetLedger } from '../../protocols/registry.ts';
+import type { ServerOrder } from '#aws/snapshots/servers.ts';
+import type { CaptureOrder } from '#core/ports.ts';
+import type { Captured } from '#core/sets/receipts.ts';
+import type { PendingSnapshot, VolumeSnapshotContext } from '#core/sets/volumes.ts';
+import { SourceUnusable } from '#core/snapshots/rds.ts';
+import { type PostgresSource, parseConnection } from '#io/postgres/connection.ts';
+import { openSession } from '#io/postgres/sessions/session.ts';
+import { createValidatingPositionReader } from '#protocols/readers/position-reader.ts';
+import { getSetLedger } from '#protocols/registry.ts';
 import type { LoadedConfig } from '../shared/config.ts';
 import { resolveRdsSourceOrReason, toRdsComponent } from '../shared/databases/rds-database.ts';
 import { getDatabaseVolumes } from '../shared/inventory/node-snapshots.ts';
@@ -63,7 +63,7 @@ export function createOneTimeQuiesceIfConfigured(
     assertStillQuiet: () => Promise<void>,
   ) => {
     if (sources.length === 0) return new Map<string, Captured>();
-    const { createRdsSnapshotCapturer } = await import('../../aws/snapshots/open.ts');
+    const { createRdsSnapshotCapturer } = await import('#aws/snapshots/open.ts');
     const servers = [...Map.groupBy(sources, getServerKey).values()];
     const orders = servers.flatMap(([first]) =>
       first === undefined ? [] : [buildRdsSnapshotOrder(first, order, prepared)],
@@ -174,7 +174,7 @@ export function createRdsSnapshotCapture(
     source: { kind: 'rds', at: `rds:${kind}:${id}` },
     // Runs before any capture, to detect problems before the node's writers are stopped.
     check: async () => {
-      const { createRdsSnapshotCapturer } = await import('../../aws/snapshots/open.ts');
+      const { createRdsSnapshotCapturer } = await import('#aws/snapshots/open.ts');
       await createRdsSnapshotCapturer(vault, clock).check({ kind, id });
       const source = await resolveRdsPostgresConnection(ctx, prepared, component);
       await (await openSession(parseConnection(source), { environment: env })).close();

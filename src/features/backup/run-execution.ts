@@ -6,8 +6,8 @@ import {
   type Executions,
   FailedOnAws,
   parseCause,
-} from '../../core/aws/executions.ts';
-import { BACKUP_EXECUTION } from '../../core/restore/notes/step-memory.ts';
+} from '#core/aws/executions.ts';
+import { BACKUP_EXECUTION } from '#core/restore/notes/step-memory.ts';
 import type { BaseContext } from '../shared/context.ts';
 import { Interrupted } from '../shared/errors/interrupted.ts';
 import { getStepMemory, yieldIfDue } from '../shared/system/invocation.ts';

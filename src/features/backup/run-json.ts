@@ -1,6 +1,6 @@
 import * as z from 'zod';
-import { Sha256 } from '../../core/names.ts';
-import { manifestFields } from '../../core/sets/manifest.ts';
+import { Sha256 } from '#core/names.ts';
+import { manifestFields } from '#core/sets/manifest.ts';
 import type { ChainResult } from './chain/run.ts';
 import type { BackupResult } from './run-backup.ts';
 

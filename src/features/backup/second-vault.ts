@@ -1,14 +1,14 @@
-import { ignoreError, ignoreViolation, type LedgerholdError, readOrElse } from '../../core/errors.ts';
-import { deriveBackupRestrictions, RestoreUnfinished } from '../../core/restore/backup-guard.ts';
-import type { RestoreEntry } from '../../core/restore/restore-log.ts';
-import { ColdObject, type Vault } from '../../core/vault.ts';
-import { CheckTimedOut, withTimeLimit } from '../../io/async/time-limit.ts';
-import { getStuckCalls } from '../../io/threads/stuck-calls.ts';
-import type { AnyManifest } from '../../vault/catch-up/branches.ts';
-import { type ManifestLog, readSealedManifest } from '../../vault/logs/manifest-log.ts';
-import { toLog } from '../../vault/logs/numbered.ts';
-import { compareLog, isBehindOrForked, VaultOutdated } from '../../vault/members/compare-logs.ts';
-import { readRestoreLog } from '../../vault/sets/backup-guard.ts';
+import { ignoreError, ignoreViolation, type LedgerholdError, readOrElse } from '#core/errors.ts';
+import { deriveBackupRestrictions, RestoreUnfinished } from '#core/restore/backup-guard.ts';
+import type { RestoreEntry } from '#core/restore/restore-log.ts';
+import { ColdObject, type Vault } from '#core/vault.ts';
+import { CheckTimedOut, withTimeLimit } from '#io/async/time-limit.ts';
+import { getStuckCalls } from '#io/threads/stuck-calls.ts';
+import type { AnyManifest } from '#vault/catch-up/branches.ts';
+import { type ManifestLog, readSealedManifest } from '#vault/logs/manifest-log.ts';
+import { toLog } from '#vault/logs/numbered.ts';
+import { compareLog, isBehindOrForked, VaultOutdated } from '#vault/members/compare-logs.ts';
+import { readRestoreLog } from '#vault/sets/backup-guard.ts';
 import type { LoadedConfig } from '../shared/config.ts';
 import { openVault } from '../shared/vaults.ts';
 

@@ -1,6 +1,6 @@
-import type { Slot } from '../../core/names.ts';
-import type { Vault } from '../../core/vault.ts';
-import { getLeasesPrefix } from '../../vault/layout/layout.ts';
+import type { Slot } from '#core/names.ts';
+import type { Vault } from '#core/vault.ts';
+import { getLeasesPrefix } from '#vault/layout/layout.ts';
 import { UsageError } from '../shared/usage-error.ts';
 
 const INSTANT = /^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\dZ$/;

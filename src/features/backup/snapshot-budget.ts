@@ -1,8 +1,8 @@
-import { getSnapshotRetention, listRdsNodes, toSnapshotLimits } from '../../config/aws/snapshots.ts';
-import { listChainCompanionNodes } from '../../config/chain/payloads.ts';
-import type { SetNode } from '../../config/nodes.ts';
-import { isSetNode } from '../../config/order.ts';
-import type { Config } from '../../config/schema.ts';
+import { getSnapshotRetention, listRdsNodes, toSnapshotLimits } from '#config/aws/snapshots.ts';
+import { listChainCompanionNodes } from '#config/chain/payloads.ts';
+import type { SetNode } from '#config/nodes.ts';
+import { isSetNode } from '#config/order.ts';
+import type { Config } from '#config/schema.ts';
 import {
   computeSnapshotBudgets,
   describeBudgetOverrun,
@@ -10,8 +10,8 @@ import {
   type QuotaRequest,
   type SnapshotBudget,
   type SnapshotLimits,
-} from '../../core/retention/snapshot-budget.ts';
-import type { RetentionPolicy } from '../../core/sets/retention-policy.ts';
+} from '#core/retention/snapshot-budget.ts';
+import type { RetentionPolicy } from '#core/sets/retention-policy.ts';
 import { listSnapshotSources } from './snapshot-sources.ts';
 
 /** A snapshot budget, with the problem and remedy if it will be exceeded. */

@@ -1,5 +1,5 @@
-import type { SetNode } from '../../config/nodes.ts';
-import { getQuiesceStatus } from '../../config/sections/topology.ts';
+import type { SetNode } from '#config/nodes.ts';
+import { getQuiesceStatus } from '#config/sections/topology.ts';
 import { NotSupportedYet } from '../shared/config.ts';
 import type { PreparedNode } from '../shared/nodes.ts';
 

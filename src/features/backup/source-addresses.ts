@@ -1,14 +1,14 @@
-import { getCaptureSources } from '../../config/aws/capture-sources.ts';
-import type { SetNode } from '../../config/nodes.ts';
-import type { Config } from '../../config/schema.ts';
-import { listCaptureAddresses } from '../../core/aws/capture-sources.ts';
-import { defineError } from '../../core/errors.ts';
-import { formatSetId } from '../../core/names.ts';
-import type { Manifest } from '../../core/sets/manifest.ts';
-import type { Vault } from '../../core/vault.ts';
-import { formatSourceWithoutCredentials } from '../../io/postgres/connection.ts';
-import { describeMoves, readSourceAddressesFromReceipts } from '../../vault/sets/config-facts.ts';
-import { findNewestManifest } from '../../vault/sets/newest.ts';
+import { getCaptureSources } from '#config/aws/capture-sources.ts';
+import type { SetNode } from '#config/nodes.ts';
+import type { Config } from '#config/schema.ts';
+import { listCaptureAddresses } from '#core/aws/capture-sources.ts';
+import { defineError } from '#core/errors.ts';
+import { formatSetId } from '#core/names.ts';
+import type { Manifest } from '#core/sets/manifest.ts';
+import type { Vault } from '#core/vault.ts';
+import { formatSourceWithoutCredentials } from '#io/postgres/connection.ts';
+import { describeMoves, readSourceAddressesFromReceipts } from '#vault/sets/config-facts.ts';
+import { findNewestManifest } from '#vault/sets/newest.ts';
 import type { PreparedNode } from '../shared/nodes.ts';
 
 /** Source addresses by component, in the form that receipts record. */

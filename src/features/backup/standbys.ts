@@ -1,5 +1,5 @@
-import { findSharedMoment } from '../../config/sections/standbys.ts';
-import { ComponentName } from '../../core/names.ts';
+import { findSharedMoment } from '#config/sections/standbys.ts';
+import { ComponentName } from '#core/names.ts';
 import type { LoadedConfig } from '../shared/config.ts';
 import { resolveStandbyConnection } from '../shared/logins/standby-login.ts';
 import { type PreparedNode, resolvePostgresSource } from '../shared/nodes.ts';

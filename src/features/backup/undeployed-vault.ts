@@ -1,4 +1,4 @@
-import { NoSuchKey, type Vault } from '../../core/vault.ts';
+import { NoSuchKey, type Vault } from '#core/vault.ts';
 
 const rejectWrite = () => Promise.reject(new TypeError('this vault is not there yet'));
 

@@ -1,4 +1,4 @@
-import { readOrElse } from '../../core/errors.ts';
+import { readOrElse } from '#core/errors.ts';
 import type { BaseContext } from '../shared/context.ts';
 
 /** Creates a callback that reports each message as a warning. */

@@ -1,9 +1,9 @@
 import { setMaxListeners } from 'node:events';
-import { usesFormerSecondVault } from '../../config/aws/second-account.ts';
-import type { AnyNode } from '../../config/nodes.ts';
-import { isUnderWay, type Maintenance } from '../../core/alarms/maintenance.ts';
-import { toAssessment } from '../../core/checks/assessment.ts';
-import type { Assessment, Recovery } from '../../core/checks/findings.ts';
+import { usesFormerSecondVault } from '#config/aws/second-account.ts';
+import type { AnyNode } from '#config/nodes.ts';
+import { isUnderWay, type Maintenance } from '#core/alarms/maintenance.ts';
+import { toAssessment } from '#core/checks/assessment.ts';
+import type { Assessment, Recovery } from '#core/checks/findings.ts';
 import {
   type CheckInfo,
   type CheckResult,
@@ -11,25 +11,25 @@ import {
   isOpenFill,
   type Need,
   toFailFinding,
-} from '../../core/checks/results.ts';
-import { getErrorMessage, ignoreError, LedgerholdError, readOrElse } from '../../core/errors.ts';
-import { mapConcurrent } from '../../io/async/map-concurrent.ts';
-import { memoizeFirstCall } from '../../io/async/memoize.ts';
-import { CheckTimedOut, withTimeLimit } from '../../io/async/time-limit.ts';
-import { getProtocol } from '../../protocols/registry.ts';
-import { withRequestLimit } from '../../vault/access/request-limit.ts';
-import { listExistingNodes } from '../../vault/audit/nodes.ts';
-import { createInspector, type Inspector, toRecovery } from '../../vault/checks/inspect.ts';
-import { KEYS_CHECK } from '../../vault/checks/keys.ts';
-import { LOSS_CHECK, toLossFindings } from '../../vault/checks/loss.ts';
-import { MAINTENANCE_CHECK, toMaintenanceFindings } from '../../vault/checks/maintenance.ts';
-import { MEMBERS_CHECK } from '../../vault/checks/members.ts';
-import { createVaultCheckJobs } from '../../vault/checks/node-checks.ts';
-import type { CheckedNode } from '../../vault/checks/ports.ts';
-import { type CheckJob } from '../../vault/checks/run.ts';
-import { addWaits, createWaitPorts } from '../../vault/checks/waits.ts';
-import { readVaultFormat } from '../../vault/logs/format.ts';
-import { resolveTrustedKeys } from '../../vault/logs/trust.ts';
+} from '#core/checks/results.ts';
+import { getErrorMessage, ignoreError, LedgerholdError, readOrElse } from '#core/errors.ts';
+import { mapConcurrent } from '#io/async/map-concurrent.ts';
+import { memoizeFirstCall } from '#io/async/memoize.ts';
+import { CheckTimedOut, withTimeLimit } from '#io/async/time-limit.ts';
+import { getProtocol } from '#protocols/registry.ts';
+import { withRequestLimit } from '#vault/access/request-limit.ts';
+import { listExistingNodes } from '#vault/audit/nodes.ts';
+import { createInspector, type Inspector, toRecovery } from '#vault/checks/inspect.ts';
+import { KEYS_CHECK } from '#vault/checks/keys.ts';
+import { LOSS_CHECK, toLossFindings } from '#vault/checks/loss.ts';
+import { MAINTENANCE_CHECK, toMaintenanceFindings } from '#vault/checks/maintenance.ts';
+import { MEMBERS_CHECK } from '#vault/checks/members.ts';
+import { createVaultCheckJobs } from '#vault/checks/node-checks.ts';
+import type { CheckedNode } from '#vault/checks/ports.ts';
+import { type CheckJob } from '#vault/checks/run.ts';
+import { addWaits, createWaitPorts } from '#vault/checks/waits.ts';
+import { readVaultFormat } from '#vault/logs/format.ts';
+import { resolveTrustedKeys } from '#vault/logs/trust.ts';
 import { detectSetup } from '../shared/advice/setup.ts';
 import { type Context, createContext, type VaultContext } from '../shared/context.ts';
 import { readOwnTest } from '../shared/evidence/own-tests.ts';
@@ -153,10 +153,10 @@ export function createCheckRunner(
       ...(live && { readLivePositions: live.readPositions }),
       openRestoreNeeds: async (region, ...database) =>
         region === ctx?.config.aws?.region
-          ? (await import('../../aws/snapshots/open.ts')).openRestoreNeeds(region, ...database)
+          ? (await import('#aws/snapshots/open.ts')).openRestoreNeeds(region, ...database)
           : undefined,
       inspectSecret: async (id) =>
-        (await import('../../aws/secrets/secret-states.ts')).inspectSecret(id, ctx?.config.aws?.region),
+        (await import('#aws/secrets/secret-states.ts')).inspectSecret(id, ctx?.config.aws?.region),
     });
     const waitPorts = createWaitPorts(inspector, readTrust);
     let maintenance: Maintenance[] = [];

@@ -1,13 +1,13 @@
-import { NodeUnavailable } from '../../core/chain/chain.ts';
-import type { CheckFinding, CheckResult } from '../../core/checks/results.ts';
-import { VaultUnavailable } from '../../core/vault.ts';
-import { CheckTimedOut } from '../../io/async/time-limit.ts';
-import { RpcRefused } from '../../io/http/json-rpc-errors.ts';
-import { isDatabaseAbsent } from '../../io/postgres/absence.ts';
-import { DatabaseUnavailable, LoginRefused, PostgresToolFailed, WrongPassword } from '../../io/postgres/errors.ts';
-import { isDatabaseGone } from '../../io/postgres/failures.ts';
-import { LightningSilent } from '../../protocols/lightning/errors.ts';
-import { isNodeAbsent, isServerFailure } from '../../protocols/shared/answers.ts';
+import { NodeUnavailable } from '#core/chain/chain.ts';
+import type { CheckFinding, CheckResult } from '#core/checks/results.ts';
+import { VaultUnavailable } from '#core/vault.ts';
+import { CheckTimedOut } from '#io/async/time-limit.ts';
+import { RpcRefused } from '#io/http/json-rpc-errors.ts';
+import { isDatabaseAbsent } from '#io/postgres/absence.ts';
+import { DatabaseUnavailable, LoginRefused, PostgresToolFailed, WrongPassword } from '#io/postgres/errors.ts';
+import { isDatabaseGone } from '#io/postgres/failures.ts';
+import { LightningSilent } from '#protocols/lightning/errors.ts';
+import { isNodeAbsent, isServerFailure } from '#protocols/shared/answers.ts';
 
 const DATABASE_FAILURES = [DatabaseUnavailable, LoginRefused, PostgresToolFailed, WrongPassword];
 

@@ -1,10 +1,10 @@
-import type { CheckInfo, CheckResult } from '../../core/checks/results.ts';
-import { createCache } from '../../io/async/cache.ts';
-import { mapConcurrent } from '../../io/async/map-concurrent.ts';
-import { mapNodes, NODE_CONCURRENCY } from '../../vault/access/concurrency.ts';
-import { commitmentsCheck } from '../../vault/checks/commitments.ts';
-import { type CheckJob, runCheckJob } from '../../vault/checks/run.ts';
-import { schemaCheck } from '../../vault/checks/schema.ts';
+import type { CheckInfo, CheckResult } from '#core/checks/results.ts';
+import { createCache } from '#io/async/cache.ts';
+import { mapConcurrent } from '#io/async/map-concurrent.ts';
+import { mapNodes, NODE_CONCURRENCY } from '#vault/access/concurrency.ts';
+import { commitmentsCheck } from '#vault/checks/commitments.ts';
+import { type CheckJob, runCheckJob } from '#vault/checks/run.ts';
+import { schemaCheck } from '#vault/checks/schema.ts';
 import type { BaseContext } from '../shared/context.ts';
 import { positionsCheck } from './databases/positions.ts';
 import { REUSE } from './nodes/live-nodes.ts';

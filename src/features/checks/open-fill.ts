@@ -1,9 +1,9 @@
-import type { Recovery } from '../../core/checks/findings.ts';
-import { type CheckResult, type CheckRun, checkUnlessUnread, FILL_UNFINISHED } from '../../core/checks/results.ts';
-import { readOrElse } from '../../core/errors.ts';
-import { withTimeLimit } from '../../io/async/time-limit.ts';
-import { mapNodes } from '../../vault/access/concurrency.ts';
-import { FORMAT_KEY } from '../../vault/layout/layout.ts';
+import type { Recovery } from '#core/checks/findings.ts';
+import { type CheckResult, type CheckRun, checkUnlessUnread, FILL_UNFINISHED } from '#core/checks/results.ts';
+import { readOrElse } from '#core/errors.ts';
+import { withTimeLimit } from '#io/async/time-limit.ts';
+import { mapNodes } from '#vault/access/concurrency.ts';
+import { FORMAT_KEY } from '#vault/layout/layout.ts';
 import { findOpenFill, readThroughCopy } from '../restore/records/fills.ts';
 import type { Context } from '../shared/context.ts';
 import { openVault, openVaultAt } from '../shared/vaults.ts';

@@ -1,12 +1,12 @@
 import * as z from 'zod';
-import { MAX_PAGE_DELAY_MS } from '../../core/checks/deadline.ts';
-import { readOrElse } from '../../core/errors.ts';
-import { Instant, toInstant } from '../../core/names.ts';
-import { mapConcurrent } from '../../io/async/map-concurrent.ts';
-import { getProtocol } from '../../protocols/registry.ts';
-import { createInspector } from '../../vault/checks/inspect.ts';
-import { readLossClock } from '../../vault/checks/loss-clock.ts';
-import { resolveTrustedKeys } from '../../vault/logs/trust.ts';
+import { MAX_PAGE_DELAY_MS } from '#core/checks/deadline.ts';
+import { readOrElse } from '#core/errors.ts';
+import { Instant, toInstant } from '#core/names.ts';
+import { mapConcurrent } from '#io/async/map-concurrent.ts';
+import { getProtocol } from '#protocols/registry.ts';
+import { createInspector } from '#vault/checks/inspect.ts';
+import { readLossClock } from '#vault/checks/loss-clock.ts';
+import { resolveTrustedKeys } from '#vault/logs/trust.ts';
 import type { Context } from '../shared/context.ts';
 import { listConfiguredCheckedNodes } from './checked-nodes.ts';
 

@@ -1,26 +1,21 @@
-import { getDeploymentIfChainRunsOnAws, runsOnAws } from '../../config/from-aws.ts';
-import type { AnyNode } from '../../config/nodes.ts';
-import { isChainNode, isSetNode } from '../../config/order.ts';
-import { listHistoryComponents } from '../../config/retention/history.ts';
-import type { Config } from '../../config/schema.ts';
-import { omitArchives } from '../../config/sets/archives.ts';
-import {
-  type CheckInfo,
-  createFirstOccurrenceFilter,
-  toOkFinding,
-  toSkippedFinding,
-} from '../../core/checks/results.ts';
-import { getErrorMessage } from '../../core/errors.ts';
-import { listErrorCodes } from '../../io/async/outages.ts';
-import { isAppRole } from '../../protocols/canton/ingestion.ts';
-import { getProtocol, getSetLedger } from '../../protocols/registry.ts';
-import type { ComponentConfig, SetNode } from '../../protocols/schema/node-schema.ts';
-import { KEYS_CHECK } from '../../vault/checks/keys.ts';
-import { LOSS_CHECK } from '../../vault/checks/loss.ts';
-import { MAINTENANCE_CHECK } from '../../vault/checks/maintenance.ts';
-import { MEMBERS_CHECK } from '../../vault/checks/members.ts';
-import { VAULT_CHECKS } from '../../vault/checks/node-checks.ts';
-import type { CheckJob } from '../../vault/checks/run.ts';
+import { getDeploymentIfChainRunsOnAws, runsOnAws } from '#config/from-aws.ts';
+import type { AnyNode } from '#config/nodes.ts';
+import { isChainNode, isSetNode } from '#config/order.ts';
+import { listHistoryComponents } from '#config/retention/history.ts';
+import type { Config } from '#config/schema.ts';
+import { omitArchives } from '#config/sets/archives.ts';
+import { type CheckInfo, createFirstOccurrenceFilter, toOkFinding, toSkippedFinding } from '#core/checks/results.ts';
+import { getErrorMessage } from '#core/errors.ts';
+import { listErrorCodes } from '#io/async/outages.ts';
+import { isAppRole } from '#protocols/canton/ingestion.ts';
+import { getProtocol, getSetLedger } from '#protocols/registry.ts';
+import type { ComponentConfig, SetNode } from '#protocols/schema/node-schema.ts';
+import { KEYS_CHECK } from '#vault/checks/keys.ts';
+import { LOSS_CHECK } from '#vault/checks/loss.ts';
+import { MAINTENANCE_CHECK } from '#vault/checks/maintenance.ts';
+import { MEMBERS_CHECK } from '#vault/checks/members.ts';
+import { VAULT_CHECKS } from '#vault/checks/node-checks.ts';
+import type { CheckJob } from '#vault/checks/run.ts';
 import { findPgBackRestConfig } from '../restore/kinds/pgbackrest/plan/servers.ts';
 import { prepareSetNode } from '../shared/nodes.ts';
 import { awsConfigCheck } from './aws/aws-config.ts';

@@ -1,9 +1,9 @@
-import type { Vault } from '../../core/vault.ts';
-import { memoize, memoizeFirstCall } from '../../io/async/memoize.ts';
-import { withRequestLimit } from '../../vault/access/request-limit.ts';
-import { readOpenFill } from '../../vault/catch-up/fill-log.ts';
-import { type ListedChainState, readChainState } from '../../vault/chain/state.ts';
-import { readMembers } from '../../vault/members/members.ts';
+import type { Vault } from '#core/vault.ts';
+import { memoize, memoizeFirstCall } from '#io/async/memoize.ts';
+import { withRequestLimit } from '#vault/access/request-limit.ts';
+import { readOpenFill } from '#vault/catch-up/fill-log.ts';
+import { type ListedChainState, readChainState } from '#vault/chain/state.ts';
+import { readMembers } from '#vault/members/members.ts';
 import { readChainBackupStatus } from '../backup/chain/status.ts';
 import { readNodeBackupStatus } from '../backup/node-status.ts';
 import { readMembersOverview } from '../members/overview.ts';

@@ -1,7 +1,7 @@
-import { tryRead } from '../../core/errors.ts';
-import { formatSetId } from '../../core/names.ts';
-import { formatBytes } from '../../core/text/format-bytes.ts';
-import { formatCount } from '../../core/text/format-count.ts';
+import { tryRead } from '#core/errors.ts';
+import { formatSetId } from '#core/names.ts';
+import { formatBytes } from '#core/text/format-bytes.ts';
+import { formatCount } from '#core/text/format-count.ts';
 import type { NodeBackup } from '../backup/back-up-node.ts';
 import { setChainSchedule } from '../backup/chain/schedules.ts';
 import { backUpAfterMakingRoom } from '../prune/make-room.ts';

@@ -1,4 +1,4 @@
-import { renderRemedy, type Setup } from '../../core/checks/remedy.ts';
+import { renderRemedy, type Setup } from '#core/checks/remedy.ts';
 
 /** Adds the console's config or vault to the commands in a text. */
 export const createAdviceRenderer =

@@ -1,8 +1,8 @@
 import { createHash } from 'node:crypto';
-import { HistoryDamaged } from '../../core/chain/chain.ts';
-import { readCitedRecord } from '../../vault/chain/history.ts';
-import { getChainFileKey, getRecordKey } from '../../vault/layout/layout.ts';
-import { HISTORY, readSealedManifest } from '../../vault/logs/manifest-log.ts';
+import { HistoryDamaged } from '#core/chain/chain.ts';
+import { readCitedRecord } from '#vault/chain/history.ts';
+import { getChainFileKey, getRecordKey } from '#vault/layout/layout.ts';
+import { HISTORY, readSealedManifest } from '#vault/logs/manifest-log.ts';
 import { UsageError } from '../shared/usage-error.ts';
 import type { ChainFileQuery } from './contract.ts';
 import type { OpenFile } from './service.ts';

@@ -1,6 +1,6 @@
-import type { Vault } from '../../core/vault.ts';
-import { mapConcurrent } from '../../io/async/map-concurrent.ts';
-import { listKeys, NEWEST_KEYS } from '../../vault/access/listing.ts';
+import type { Vault } from '#core/vault.ts';
+import { mapConcurrent } from '#io/async/map-concurrent.ts';
+import { listKeys, NEWEST_KEYS } from '#vault/access/listing.ts';
 import { describeError } from '../shared/errors/describe-error.ts';
 
 /** The small logs that change a plan, a report or what retention keeps, although no backup was added. */

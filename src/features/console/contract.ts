@@ -1,20 +1,20 @@
 import * as z from 'zod';
-import { BlockRef, EndEvidence } from '../../core/chain/chain.ts';
-import { Backlog, Replaced } from '../../core/chain/observations.ts';
-import { ChainSettings } from '../../core/chain/settings.ts';
-import { Assessment, Confirmation } from '../../core/checks/findings.ts';
-import { LedgerHistoryJson } from '../../core/history/json.ts';
-import { DestinationRequest, StatusView } from '../../core/members/api.ts';
-import { Member, MemberId } from '../../core/members/members.ts';
-import { Standing } from '../../core/members/standing.ts';
-import { MAX_SEQ, NodeName } from '../../core/names.ts';
-import { Report } from '../../core/reports/report.ts';
-import { StepOutcome } from '../../core/restore/run-record.ts';
-import { ListedStep } from '../../core/restore/steps.ts';
-import { DrillRecord } from '../../core/sets/drill.ts';
-import { Manifest } from '../../core/sets/manifest.ts';
-import { Reading } from '../../core/sets/positions.ts';
-import { DeliveryTotals } from '../../core/verify/delivery-totals.ts';
+import { BlockRef, EndEvidence } from '#core/chain/chain.ts';
+import { Backlog, Replaced } from '#core/chain/observations.ts';
+import { ChainSettings } from '#core/chain/settings.ts';
+import { Assessment, Confirmation } from '#core/checks/findings.ts';
+import { LedgerHistoryJson } from '#core/history/json.ts';
+import { DestinationRequest, StatusView } from '#core/members/api.ts';
+import { Member, MemberId } from '#core/members/members.ts';
+import { Standing } from '#core/members/standing.ts';
+import { MAX_SEQ, NodeName } from '#core/names.ts';
+import { Report } from '#core/reports/report.ts';
+import { StepOutcome } from '#core/restore/run-record.ts';
+import { ListedStep } from '#core/restore/steps.ts';
+import { DrillRecord } from '#core/sets/drill.ts';
+import { Manifest } from '#core/sets/manifest.ts';
+import { Reading } from '#core/sets/positions.ts';
+import { DeliveryTotals } from '#core/verify/delivery-totals.ts';
 import type { Json } from '../shared/json.ts';
 
 // Everything that passes between the console's server and its page. The page is type-checked against this file with

@@ -1,9 +1,9 @@
-import { judgeRead } from '../../core/checks/confirmations.ts';
-import type { Confirmation } from '../../core/checks/findings.ts';
-import type { Extent } from '../../core/evidence/record.ts';
-import type { BackupData } from '../../core/kinds/kinds.ts';
-import type { Fault } from '../../core/restore/faults.ts';
-import type { StoredEvidence } from '../../vault/records/evidence.ts';
+import { judgeRead } from '#core/checks/confirmations.ts';
+import type { Confirmation } from '#core/checks/findings.ts';
+import type { Extent } from '#core/evidence/record.ts';
+import type { BackupData } from '#core/kinds/kinds.ts';
+import type { Fault } from '#core/restore/faults.ts';
+import type { StoredEvidence } from '#vault/records/evidence.ts';
 import type { VaultReader } from './vault-reader.ts';
 
 /** The first fault of a backup or of a chain's blocks, or else when they were read. */

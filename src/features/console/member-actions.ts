@@ -1,7 +1,7 @@
-import { MemberUnavailable } from '../../core/members/delivery.ts';
-import { isDeliveryEnabled } from '../../core/members/members.ts';
-import { formatCount } from '../../core/text/format-count.ts';
-import { readMember, readMembers } from '../../vault/members/members.ts';
+import { MemberUnavailable } from '#core/members/delivery.ts';
+import { isDeliveryEnabled } from '#core/members/members.ts';
+import { formatCount } from '#core/text/format-count.ts';
+import { readMember, readMembers } from '#vault/members/members.ts';
 import { type AddMemberRequest, addCheckedMember } from '../members/add.ts';
 import { testMemberDestinations } from '../members/check.ts';
 import { runDelivery } from '../members/deliver.ts';

@@ -1,8 +1,8 @@
-import { MemberApiUnreachable } from '../../core/members/api-client.ts';
-import { isAwsBucketDestination } from '../../core/members/destination.ts';
-import { quoteShellArg, quoteShellPath } from '../../core/text/shell-quote.ts';
-import { CheckTimedOut, withTimeLimit } from '../../io/async/time-limit.ts';
-import { toFingerprint } from '../../vault/logs/trust.ts';
+import { MemberApiUnreachable } from '#core/members/api-client.ts';
+import { isAwsBucketDestination } from '#core/members/destination.ts';
+import { quoteShellArg, quoteShellPath } from '#core/text/shell-quote.ts';
+import { CheckTimedOut, withTimeLimit } from '#io/async/time-limit.ts';
+import { toFingerprint } from '#vault/logs/trust.ts';
 import type { MemberApiAddress } from '../members/client/client.ts';
 import * as own from '../members/client/member.ts';
 import { buildOwnTemplate } from '../members/client/template.ts';

@@ -1,5 +1,5 @@
-import { MANUAL_SUSPENSION_FAULT } from '../../core/members/members.ts';
-import type { Standing } from '../../core/members/standing.ts';
+import { MANUAL_SUSPENSION_FAULT } from '#core/members/members.ts';
+import type { Standing } from '#core/members/standing.ts';
 import type { OutcomeJson, ProblemJson } from './contract.ts';
 
 export const succeed = (message: string): OutcomeJson => ({ severity: 'ok', message, details: [] });

@@ -1,7 +1,7 @@
-import { readSecret } from '../../config/secrets.ts';
-import type { ConsoleConfig } from '../../config/sections/console.ts';
-import { createCache } from '../../io/async/cache.ts';
-import * as oidc from '../../io/http/oidc.ts';
+import { readSecret } from '#config/secrets.ts';
+import type { ConsoleConfig } from '#config/sections/console.ts';
+import { createCache } from '#io/async/cache.ts';
+import * as oidc from '#io/http/oidc.ts';
 import type { Context } from '../shared/context.ts';
 import type { PersonJson } from './contract.ts';
 

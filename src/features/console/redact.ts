@@ -1,5 +1,5 @@
-import { findSecretReferences, readSecret } from '../../config/secrets.ts';
-import { VAULT_KINDS } from '../../stores/kinds.ts';
+import { findSecretReferences, readSecret } from '#config/secrets.ts';
+import { VAULT_KINDS } from '#stores/kinds.ts';
 import type { LoadedConfig } from '../shared/config.ts';
 import type { Environment } from '../shared/context.ts';
 

@@ -1,8 +1,8 @@
 import { randomUUID } from 'node:crypto';
 import type * as z from 'zod';
-import { defineError } from '../../core/errors.ts';
-import { type Cache, createCache } from '../../io/async/cache.ts';
-import { sha256 } from '../../io/crypto/digest.ts';
+import { defineError } from '#core/errors.ts';
+import { type Cache, createCache } from '#io/async/cache.ts';
+import { sha256 } from '#io/crypto/digest.ts';
 import type { BaseContext } from '../shared/context.ts';
 import { describeError } from '../shared/errors/describe-error.ts';
 import { UsageError } from '../shared/usage-error.ts';

@@ -1,9 +1,9 @@
 import { pathToFileURL } from 'node:url';
-import { VaultUnavailable } from '../../core/vault.ts';
-import { mapConcurrent } from '../../io/async/map-concurrent.ts';
-import { CheckTimedOut, withTimeLimit } from '../../io/async/time-limit.ts';
-import { withRequestLimit } from '../../vault/access/request-limit.ts';
-import { resolveTrustedKeys } from '../../vault/logs/trust.ts';
+import { VaultUnavailable } from '#core/vault.ts';
+import { mapConcurrent } from '#io/async/map-concurrent.ts';
+import { CheckTimedOut, withTimeLimit } from '#io/async/time-limit.ts';
+import { withRequestLimit } from '#vault/access/request-limit.ts';
+import { resolveTrustedKeys } from '#vault/logs/trust.ts';
 import { readRunbook } from '../shared/advice/runbook.ts';
 import { detectSetup } from '../shared/advice/setup.ts';
 import { createContext, type VaultContext } from '../shared/context.ts';

@@ -1,8 +1,8 @@
-import { listChainCompanionNodes } from '../../config/chain/payloads.ts';
-import type { AnyNode } from '../../config/nodes.ts';
-import type { Vault } from '../../core/vault.ts';
-import type { Document } from '../../vault/logs/documents.ts';
-import { checkTrustedSignature, type Trust } from '../../vault/logs/trust.ts';
+import { listChainCompanionNodes } from '#config/chain/payloads.ts';
+import type { AnyNode } from '#config/nodes.ts';
+import type { Vault } from '#core/vault.ts';
+import type { Document } from '#vault/logs/documents.ts';
+import { checkTrustedSignature, type Trust } from '#vault/logs/trust.ts';
 import type { Context, VaultContext } from '../shared/context.ts';
 import type { NodeActivityJson, SignatureJson } from './contract.ts';
 

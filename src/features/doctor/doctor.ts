@@ -1,5 +1,5 @@
-import { listChainCompanionNodes } from '../../config/chain/payloads.ts';
-import { isSetNode } from '../../config/order.ts';
+import { listChainCompanionNodes } from '#config/chain/payloads.ts';
+import { isSetNode } from '#config/order.ts';
 import {
   type CheckProblem,
   isUnchecked,
@@ -7,10 +7,10 @@ import {
   relateFindings,
   toAssessment,
   toHealthFinding,
-} from '../../core/checks/assessment.ts';
-import { type Assessment, type Severity } from '../../core/checks/findings.ts';
-import { type Symptom } from '../../core/checks/problems.ts';
-import { advise, DEPLOY, renderRemedy, type Setup, setting } from '../../core/checks/remedy.ts';
+} from '#core/checks/assessment.ts';
+import { type Assessment, type Severity } from '#core/checks/findings.ts';
+import { type Symptom } from '#core/checks/problems.ts';
+import { advise, DEPLOY, renderRemedy, type Setup, setting } from '#core/checks/remedy.ts';
 import {
   type CheckFinding,
   type CheckInfo,
@@ -22,9 +22,9 @@ import {
   toFailFinding,
   toOkFinding,
   toWarnFinding,
-} from '../../core/checks/results.ts';
-import type { ErrorKind } from '../../core/errors.ts';
-import { KEY_UNTESTED } from '../../vault/checks/evidence.ts';
+} from '#core/checks/results.ts';
+import type { ErrorKind } from '#core/errors.ts';
+import { KEY_UNTESTED } from '#vault/checks/evidence.ts';
 import { resumeHaltedNodes } from '../backup/halted-nodes.ts';
 import { createCheckRunner } from '../checks/assess.ts';
 import { IDENTITY_HERE } from '../checks/machine/machine.ts';

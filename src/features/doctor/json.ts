@@ -1,5 +1,5 @@
 import * as z from 'zod';
-import { Assessment, HealthFinding } from '../../core/checks/findings.ts';
+import { Assessment, HealthFinding } from '#core/checks/findings.ts';
 import type { Json } from '../shared/json.ts';
 import type { DoctorReport } from './doctor.ts';
 

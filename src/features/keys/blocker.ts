@@ -1,4 +1,4 @@
-import type { ErrorKind } from '../../core/errors.ts';
+import type { ErrorKind } from '#core/errors.ts';
 
 /** A reason why the old key must not be revoked yet. */
 export interface Blocker {

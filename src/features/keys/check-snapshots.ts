@@ -1,17 +1,17 @@
-import { isSecondVaultCopiedOnAws } from '../../config/from-aws.ts';
-import type { SetNode } from '../../config/nodes.ts';
-import type { Config } from '../../config/schema.ts';
-import { LedgerholdError } from '../../core/errors.ts';
-import { listData } from '../../core/kinds/kinds.ts';
-import { listSnapshotReferences } from '../../core/kinds/rds.ts';
-import { formatSetId } from '../../core/names.ts';
-import { matchesSnapshotReferenceTags, type RdsTarget } from '../../core/restore/rds.ts';
-import { getSetKeyFingerprints } from '../../core/rotation/node-keys.ts';
-import { isOriginalComplete } from '../../core/snapshots/rds.ts';
-import type { Vault } from '../../core/vault.ts';
-import { readSnapshotCopyRecord } from '../../vault/copies/usable-copy.ts';
-import type { StoredManifest } from '../../vault/logs/manifests.ts';
-import { readSnapshotReference } from '../../vault/sets/snapshot-reference.ts';
+import { isSecondVaultCopiedOnAws } from '#config/from-aws.ts';
+import type { SetNode } from '#config/nodes.ts';
+import type { Config } from '#config/schema.ts';
+import { LedgerholdError } from '#core/errors.ts';
+import { listData } from '#core/kinds/kinds.ts';
+import { listSnapshotReferences } from '#core/kinds/rds.ts';
+import { formatSetId } from '#core/names.ts';
+import { matchesSnapshotReferenceTags, type RdsTarget } from '#core/restore/rds.ts';
+import { getSetKeyFingerprints } from '#core/rotation/node-keys.ts';
+import { isOriginalComplete } from '#core/snapshots/rds.ts';
+import type { Vault } from '#core/vault.ts';
+import { readSnapshotCopyRecord } from '#vault/copies/usable-copy.ts';
+import type { StoredManifest } from '#vault/logs/manifests.ts';
+import { readSnapshotReference } from '#vault/sets/snapshot-reference.ts';
 import { listSnapshotSources } from '../backup/snapshot-sources.ts';
 import type { Context } from '../shared/context.ts';
 import { createPhysicalBackupVerifier } from '../verify/physical-backups.ts';
@@ -49,7 +49,7 @@ export async function checkRdsSnapshots(vault: Vault, node: SetNode, set: Stored
 
 async function findSnapshotProblem(target: RdsTarget): Promise<string | undefined> {
   const { arn, id } = target.snapshot;
-  const { openSnapshotRestorer } = await import('../../aws/snapshots/open.ts');
+  const { openSnapshotRestorer } = await import('#aws/snapshots/open.ts');
   const found = await openSnapshotRestorer(arn.split(':')[3]).snapshot(target);
   if (found === undefined) return `is gone: RDS has no ${id}`;
   if (!isOriginalComplete(found.status)) return `cannot be restored: ${id} is ${found.status}`;

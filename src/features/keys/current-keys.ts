@@ -1,10 +1,10 @@
-import type { SetNode } from '../../config/nodes.ts';
-import { LedgerholdError } from '../../core/errors.ts';
-import type { CantonInventory } from '../../core/rotation/inventory.ts';
-import type { NodeKeys } from '../../core/rotation/node-keys.ts';
-import type { PostgresSource } from '../../io/postgres/connection.ts';
-import { queryInventory } from '../../protocols/canton/inventory.ts';
-import { KEY_QUERIES, readPrivateKeyIds } from '../../protocols/canton/keys.ts';
+import type { SetNode } from '#config/nodes.ts';
+import { LedgerholdError } from '#core/errors.ts';
+import type { CantonInventory } from '#core/rotation/inventory.ts';
+import type { NodeKeys } from '#core/rotation/node-keys.ts';
+import type { PostgresSource } from '#io/postgres/connection.ts';
+import { queryInventory } from '#protocols/canton/inventory.ts';
+import { KEY_QUERIES, readPrivateKeyIds } from '#protocols/canton/keys.ts';
 import { listSnapshotSources } from '../backup/snapshot-sources.ts';
 import {
   type ConfiguredPart,

@@ -1,7 +1,7 @@
-import type { SetNode } from '../../config/nodes.ts';
-import { isSetNode } from '../../config/order.ts';
-import { defineError, LedgerholdError } from '../../core/errors.ts';
-import { findKeyHolders, type KeyHolder, type KeysByComponent } from '../../core/rotation/compare.ts';
+import type { SetNode } from '#config/nodes.ts';
+import { isSetNode } from '#config/order.ts';
+import { defineError, LedgerholdError } from '#core/errors.ts';
+import { findKeyHolders, type KeyHolder, type KeysByComponent } from '#core/rotation/compare.ts';
 import { requireNamedOrOnlyNode } from '../shared/config.ts';
 import type { Context } from '../shared/context.ts';
 import { type CurrentKeys, readCurrentKeys } from './current-keys.ts';

@@ -1,5 +1,5 @@
 import * as z from 'zod';
-import { formatSetId, Instant, Sha256 } from '../../core/names.ts';
+import { formatSetId, Instant, Sha256 } from '#core/names.ts';
 import type { Json } from '../shared/json.ts';
 import type { RotationCheck } from './check-rotation.ts';
 

@@ -1,14 +1,14 @@
 import { readFile } from 'node:fs/promises';
 import { relative } from 'node:path';
 import * as z from 'zod';
-import { getErrorCode } from '../../core/errors.ts';
-import type { Signer } from '../../core/ports.ts';
-import type { Vault } from '../../core/vault.ts';
-import { getWriteRemedy } from '../../io/system/file-errors.ts';
-import { createFile } from '../../io/system/replace-file.ts';
-import { createKeyFileSigner, generateSigningKeyFile, KeyFileUnusable } from '../../local/keys/key-file-signer.ts';
-import { initOrAssertVaultNetwork } from '../../vault/logs/format.ts';
-import { endorseKey } from '../../vault/logs/trust.ts';
+import { getErrorCode } from '#core/errors.ts';
+import type { Signer } from '#core/ports.ts';
+import type { Vault } from '#core/vault.ts';
+import { getWriteRemedy } from '#io/system/file-errors.ts';
+import { createFile } from '#io/system/replace-file.ts';
+import { createKeyFileSigner, generateSigningKeyFile, KeyFileUnusable } from '#local/keys/key-file-signer.ts';
+import { initOrAssertVaultNetwork } from '#vault/logs/format.ts';
+import { endorseKey } from '#vault/logs/trust.ts';
 import type { Context } from '../shared/context.ts';
 import type { Json } from '../shared/json.ts';
 import { openVaultSigner } from '../shared/signing-keys.ts';
@@ -71,7 +71,7 @@ async function openOrCreateNextKey(
   { keyFile, kms }: SigningKeyRequest,
 ): Promise<{ readonly signer: Signer; readonly signing: string }> {
   if (kms !== undefined) {
-    const { openKmsSigner } = await import('../../aws/open.ts');
+    const { openKmsSigner } = await import('#aws/open.ts');
     return { signer: openKmsSigner(kms), signing: `kms: ${JSON.stringify(kms)}` };
   }
   const file =

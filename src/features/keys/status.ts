@@ -1,7 +1,7 @@
-import { isSetNode } from '../../config/order.ts';
-import type { Vault } from '../../core/vault.ts';
-import type { StoredManifest } from '../../vault/logs/manifests.ts';
-import { readManifestsNewestFirst } from '../../vault/sets/newest.ts';
+import { isSetNode } from '#config/order.ts';
+import type { Vault } from '#core/vault.ts';
+import type { StoredManifest } from '#vault/logs/manifests.ts';
+import { readManifestsNewestFirst } from '#vault/sets/newest.ts';
 import { requireNamedOrOnlyNode } from '../shared/config.ts';
 import type { Context } from '../shared/context.ts';
 import { UsageError } from '../shared/usage-error.ts';

@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto';
 import { open, rm } from 'node:fs/promises';
 import { connect } from 'node:tls';
-import { isUnknownRequestRefusal } from '../../core/text/released.ts';
+import { isUnknownRequestRefusal } from '#core/text/released.ts';
 import { OtherReplica, TargetAway } from './errors.ts';
 import { createSelfSignedTlsCredentials, getPeerPin } from './identity.ts';
 import type { AnyWrite, NewestState, NodeReport, ReplicaStatus, WriteTarget } from './ports.ts';

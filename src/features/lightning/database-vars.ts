@@ -1,5 +1,5 @@
 import type { DatabaseSync } from 'node:sqlite';
-import { tryOrUndefined } from '../../core/errors.ts';
+import { tryOrUndefined } from '#core/errors.ts';
 import { openWithoutLock, readWithoutLock } from './read-database.ts';
 import { unpackStatements } from './statements.ts';
 

@@ -1,4 +1,4 @@
-import { defineError } from '../../core/errors.ts';
+import { defineError } from '#core/errors.ts';
 
 /** The write is permanently rejected: neither this target nor an equivalent one may ever accept it. */
 export const WriteRefused = defineError('WriteRefused', 'refused');

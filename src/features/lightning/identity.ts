@@ -7,8 +7,8 @@ import {
   X509Certificate,
 } from 'node:crypto';
 import type { TLSSocket } from 'node:tls';
-import type { Sha256 } from '../../core/names.ts';
-import { sha256 } from '../../io/crypto/digest.ts';
+import type { Sha256 } from '#core/names.ts';
+import { sha256 } from '#io/crypto/digest.ts';
 
 /** The key and certificate that `tls` needs to authenticate this side. */
 export interface TlsCredentials {

@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { defineError } from '../../core/errors.ts';
-import { findSocket, type NodePlace } from '../../protocols/lightning/socket.ts';
+import { defineError } from '#core/errors.ts';
+import { findSocket, type NodePlace } from '#protocols/lightning/socket.ts';
 
 /** Whether lightningd listens on its RPC socket. False does not mean that it is stopped. */
 export const isNodeRunning = async (folder: string): Promise<boolean> =>

@@ -1,5 +1,5 @@
 import type * as z from 'zod';
-import type { Sha256 } from '../../core/names.ts';
+import type { Sha256 } from '#core/names.ts';
 // Only types, so that the plugin does not load the schemas.
 import type * as status from './replica-status.ts';
 

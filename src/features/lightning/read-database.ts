@@ -1,8 +1,8 @@
 import { existsSync, readSync, realpathSync, statSync } from 'node:fs';
 import { DatabaseSync } from 'node:sqlite';
 import { pathToFileURL } from 'node:url';
-import { tryOrUndefined } from '../../core/errors.ts';
-import { ignoreMissingFile } from '../../io/system/file-errors.ts';
+import { tryOrUndefined } from '#core/errors.ts';
+import { ignoreMissingFile } from '#io/system/file-errors.ts';
 import { openDescriptor } from './log/files.ts';
 
 /** The file has no committed state to read: lightningd is writing it, or has crashed within a commit. */

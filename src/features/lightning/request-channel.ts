@@ -1,5 +1,5 @@
 import type { TLSSocket } from 'node:tls';
-import { getErrorMessage } from '../../core/errors.ts';
+import { getErrorMessage } from '#core/errors.ts';
 import { TargetAway, WriteRefused } from './errors.ts';
 import { encodeFrame, type Frame, FrameDecoder, KIND } from './wire.ts';
 

@@ -1,7 +1,7 @@
 import { createCipheriv, createHmac } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { tryOrUndefined } from '../../core/errors.ts';
+import { tryOrUndefined } from '#core/errors.ts';
 import type { AnyWrite } from './ports.ts';
 import { packStatements } from './statements.ts';
 

@@ -1,5 +1,5 @@
 import { DatabaseSync } from 'node:sqlite';
-import { getErrorMessage } from '../../core/errors.ts';
+import { getErrorMessage } from '#core/errors.ts';
 import { readWithoutLock } from './read-database.ts';
 import { isRuneSealed, type RuneKeys, sealRune, unsealRune } from './runes.ts';
 

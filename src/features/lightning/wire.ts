@@ -1,4 +1,4 @@
-import { detachChunkBuffer } from '../../io/streams/chunks.ts';
+import { detachChunkBuffer } from '#io/streams/chunks.ts';
 import { BadLength } from './errors.ts';
 import { sumLengths } from './log/write-all.ts';
 

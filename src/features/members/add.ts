@@ -1,8 +1,8 @@
-import { isAwsBucketDestination } from '../../core/members/destination.ts';
-import { OperatorAccountMissing } from '../../core/members/destinations-on-aws.ts';
-import { MemberId } from '../../core/members/members.ts';
-import { runRequestedCheck } from '../../vault/members/check.ts';
-import { readMember, registerDestination } from '../../vault/members/members.ts';
+import { isAwsBucketDestination } from '#core/members/destination.ts';
+import { OperatorAccountMissing } from '#core/members/destinations-on-aws.ts';
+import { MemberId } from '#core/members/members.ts';
+import { runRequestedCheck } from '#vault/members/check.ts';
+import { readMember, registerDestination } from '#vault/members/members.ts';
 import type { Context } from '../shared/context.ts';
 import { openAwsDeliveryIfDeployed } from './deployed-delivery.ts';
 import { assertSeparateFolder } from './folders.ts';

@@ -1,7 +1,7 @@
-import { LedgerholdError } from '../../core/errors.ts';
-import type { Member } from '../../core/members/members.ts';
-import { runRequestedCheck } from '../../vault/members/check.ts';
-import { readMembers, type UnreadableMember } from '../../vault/members/members.ts';
+import { LedgerholdError } from '#core/errors.ts';
+import type { Member } from '#core/members/members.ts';
+import { runRequestedCheck } from '#vault/members/check.ts';
+import { readMembers, type UnreadableMember } from '#vault/members/members.ts';
 import type { Context } from '../shared/context.ts';
 import { openAwsDeliveryIfDeployed } from './deployed-delivery.ts';
 import { hasPassedCheck } from './member-result.ts';

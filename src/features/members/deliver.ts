@@ -1,6 +1,6 @@
-import { READ_BACK_FAULTS } from '../../core/members/delivery.ts';
-import { isAwaited, type Member } from '../../core/members/members.ts';
-import { VaultOutdated } from '../../vault/members/compare-logs.ts';
+import { READ_BACK_FAULTS } from '#core/members/delivery.ts';
+import { isAwaited, type Member } from '#core/members/members.ts';
+import { VaultOutdated } from '#vault/members/compare-logs.ts';
 import type { Context } from '../shared/context.ts';
 import { listSigningKeyWarnings } from '../shared/signing-keys.ts';
 import { UsageError } from '../shared/usage-error.ts';

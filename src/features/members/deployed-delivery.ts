@@ -1,8 +1,8 @@
-import { buildMemberExecutionName, getDeliveryDispatchMachineName } from '../../core/aws/deployed-names.ts';
-import { buildExecutionArn, buildExecutionName, ExecutionNameTaken } from '../../core/aws/executions.ts';
-import { ignoreError } from '../../core/errors.ts';
-import { isAwsBucketDestination } from '../../core/members/destination.ts';
-import type { Member } from '../../core/members/members.ts';
+import { buildMemberExecutionName, getDeliveryDispatchMachineName } from '#core/aws/deployed-names.ts';
+import { buildExecutionArn, buildExecutionName, ExecutionNameTaken } from '#core/aws/executions.ts';
+import { ignoreError } from '#core/errors.ts';
+import { isAwsBucketDestination } from '#core/members/destination.ts';
+import type { Member } from '#core/members/members.ts';
 import type { OpenRegistry } from './registry.ts';
 
 /** The delivery workflow of a network deployed on AWS. Only it has the role that members' buckets allow. */
@@ -23,7 +23,7 @@ export async function openAwsDeliveryIfDeployed({
 }: Pick<OpenRegistry, 'ctx' | 'clock'>): Promise<DeployedDelivery | undefined> {
   const { aws, network } = config;
   if (aws === undefined) return undefined;
-  const { createDeploymentExecutionsClient } = await import('../../aws/deployment/executions.ts');
+  const { createDeploymentExecutionsClient } = await import('#aws/deployment/executions.ts');
   const machine = getDeliveryDispatchMachineName(network);
   const executions = createDeploymentExecutionsClient(aws, machine);
   return {

@@ -1,6 +1,6 @@
 import { sep } from 'node:path';
-import { resolveRealPath } from '../../local/disk/real-path.ts';
-import { readMembers } from '../../vault/members/members.ts';
+import { resolveRealPath } from '#local/disk/real-path.ts';
+import { readMembers } from '#vault/members/members.ts';
 import { UsageError } from '../shared/usage-error.ts';
 import type { OpenRegistry } from './registry.ts';
 

@@ -1,11 +1,11 @@
 import { isDeepStrictEqual } from 'node:util';
 import { stringify } from 'yaml';
-import type { Config } from '../../config/schema.ts';
-import { getStackName } from '../../core/aws/deployed-names.ts';
-import { ignoreError } from '../../core/errors.ts';
-import { isAwsBucketDestination, type MemberDestination } from '../../core/members/destination.ts';
-import { formatInvitationPage, type InvitationKind } from '../../core/members/invitation.ts';
-import { isAwaited, type Member, MemberActRefused, MemberId } from '../../core/members/members.ts';
+import type { Config } from '#config/schema.ts';
+import { getStackName } from '#core/aws/deployed-names.ts';
+import { ignoreError } from '#core/errors.ts';
+import { isAwsBucketDestination, type MemberDestination } from '#core/members/destination.ts';
+import { formatInvitationPage, type InvitationKind } from '#core/members/invitation.ts';
+import { isAwaited, type Member, MemberActRefused, MemberId } from '#core/members/members.ts';
 import {
   type AwsLocation,
   buildMemberCloudFormation,
@@ -13,11 +13,11 @@ import {
   getMemberBucketName,
   type MemberBucketSpec,
   parseKeyLocation,
-} from '../../core/members/template.ts';
-import { formatTerraformModule } from '../../core/members/terraform.ts';
-import { getMemberPrefix } from '../../core/names.ts';
-import { sha256 } from '../../io/crypto/digest.ts';
-import { readMember, updateMember } from '../../vault/members/members.ts';
+} from '#core/members/template.ts';
+import { formatTerraformModule } from '#core/members/terraform.ts';
+import { getMemberPrefix } from '#core/names.ts';
+import { sha256 } from '#io/crypto/digest.ts';
+import { readMember, updateMember } from '#vault/members/members.ts';
 import { openSigner } from '../shared/config.ts';
 import type { Context } from '../shared/context.ts';
 import type { Json } from '../shared/json.ts';
@@ -84,7 +84,7 @@ export async function inviteMember(ctx: Context, request: InviteRequest): Promis
 async function findMemberApi({ config, stack, report }: Context): Promise<string | undefined> {
   const { aws, network, vault } = config;
   if (aws === undefined || (stack ?? vault.s3) === undefined) return undefined;
-  const { readStackOutputs, StackUnreadable } = await import('../../aws/deployment/stack-config.ts');
+  const { readStackOutputs, StackUnreadable } = await import('#aws/deployment/stack-config.ts');
   for (const name of [stack ?? [], getStackName(network, 'MemberApi')].flat()) {
     const urls = await readStackOutputs(name, aws.region, 'MemberApiUrl').catch(ignoreError(StackUnreadable));
     if (urls?.length === 1) return urls[0];

@@ -1,4 +1,4 @@
-import type { UnreadableMember } from '../../vault/members/members.ts';
+import type { UnreadableMember } from '#vault/members/members.ts';
 import type { Context } from '../shared/context.ts';
 import { listUnregisteredMembers, readMembersOverview } from './overview.ts';
 import { openRegistryVault } from './registry.ts';

@@ -1,26 +1,26 @@
-import { isSecondVaultCopiedOnAws } from '../../config/from-aws.ts';
-import type { LedgerholdError } from '../../core/errors.ts';
-import type { Deliverable } from '../../core/members/delivery.ts';
-import { isAwaited, type Member } from '../../core/members/members.ts';
-import { formatBytes } from '../../core/text/format-bytes.ts';
-import { formatCount } from '../../core/text/format-count.ts';
-import { type Vault, VaultUnavailable } from '../../core/vault.ts';
-import { mapConcurrent } from '../../io/async/map-concurrent.ts';
-import { waitAtMost } from '../../io/async/time-limit.ts';
-import { findSpoolSpace, type SharedDownloads, shareDownloads } from '../../local/members/shared-downloads.ts';
-import { listVaultSubfolderNames } from '../../vault/logs/manifests.ts';
-import { recheckMemberIfDiskReturned, runDestinationCheck } from '../../vault/members/check.ts';
-import { compareLog, getNodeLogs, isBehindOrForked, VaultOutdated } from '../../vault/members/compare-logs.ts';
+import { isSecondVaultCopiedOnAws } from '#config/from-aws.ts';
+import type { LedgerholdError } from '#core/errors.ts';
+import type { Deliverable } from '#core/members/delivery.ts';
+import { isAwaited, type Member } from '#core/members/members.ts';
+import { formatBytes } from '#core/text/format-bytes.ts';
+import { formatCount } from '#core/text/format-count.ts';
+import { type Vault, VaultUnavailable } from '#core/vault.ts';
+import { mapConcurrent } from '#io/async/map-concurrent.ts';
+import { waitAtMost } from '#io/async/time-limit.ts';
+import { findSpoolSpace, type SharedDownloads, shareDownloads } from '#local/members/shared-downloads.ts';
+import { listVaultSubfolderNames } from '#vault/logs/manifests.ts';
+import { recheckMemberIfDiskReturned, runDestinationCheck } from '#vault/members/check.ts';
+import { compareLog, getNodeLogs, isBehindOrForked, VaultOutdated } from '#vault/members/compare-logs.ts';
 import {
   type DeliverOptions,
   type DeliverPorts,
   type DeliveryResult,
   deliverToMembers,
-} from '../../vault/members/deliver.ts';
-import { isDamageError } from '../../vault/members/deliverables.ts';
-import { readMembers, type UnreadableMember } from '../../vault/members/members.ts';
-import { limitDeliveredFiles } from '../../vault/members/rate-limit.ts';
-import { limitReadAhead } from '../../vault/transfer/rate-limit.ts';
+} from '#vault/members/deliver.ts';
+import { isDamageError } from '#vault/members/deliverables.ts';
+import { readMembers, type UnreadableMember } from '#vault/members/members.ts';
+import { limitDeliveredFiles } from '#vault/members/rate-limit.ts';
+import { limitReadAhead } from '#vault/transfer/rate-limit.ts';
 import type { BaseContext } from '../shared/context.ts';
 import { openVaultSigner } from '../shared/signing-keys.ts';
 import { findBackgroundRateLimit } from '../shared/transfer/background-rate.ts';

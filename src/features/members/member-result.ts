@@ -1,4 +1,4 @@
-import type { Member } from '../../core/members/members.ts';
+import type { Member } from '#core/members/members.ts';
 import { isMemberDisabled } from './disabled.ts';
 import type { OpenRegistry } from './registry.ts';
 

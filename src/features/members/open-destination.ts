@@ -1,21 +1,21 @@
-import { getRegionIfUsedInNames } from '../../config/aws/named-region.ts';
-import { type Config, type VaultLocation } from '../../config/schema.ts';
-import { getRegionPartition } from '../../core/aws/partitions.ts';
-import { getStoreUrl } from '../../core/members/destination.ts';
+import { getRegionIfUsedInNames } from '#config/aws/named-region.ts';
+import { type Config, type VaultLocation } from '#config/schema.ts';
+import { getRegionPartition } from '#core/aws/partitions.ts';
+import { getStoreUrl } from '#core/members/destination.ts';
 import {
   createAccountMismatchFault,
   createDestinationFailingWithMissingRole,
   createRefusingDestination,
-} from '../../core/members/destinations-on-aws.ts';
-import { buildDeliveryRoleArn } from '../../core/members/policy.ts';
-import { getMemberPrefix } from '../../core/names.ts';
-import { normalizeServerUrl } from '../../core/parsing/normalize-url.ts';
-import type { Clock } from '../../core/ports.ts';
-import { createFolderDestination } from '../../local/members/folder-destination.ts';
-import { SealedFiles } from '../../local/members/sealed-files.ts';
-import { getBucketSettings, withBucketSettings } from '../../stores/kinds.ts';
-import type { CheckPorts } from '../../vault/members/check.ts';
-import { createStoreDestination } from '../../vault/members/store-destination.ts';
+} from '#core/members/destinations-on-aws.ts';
+import { buildDeliveryRoleArn } from '#core/members/policy.ts';
+import { getMemberPrefix } from '#core/names.ts';
+import { normalizeServerUrl } from '#core/parsing/normalize-url.ts';
+import type { Clock } from '#core/ports.ts';
+import { createFolderDestination } from '#local/members/folder-destination.ts';
+import { SealedFiles } from '#local/members/sealed-files.ts';
+import { getBucketSettings, withBucketSettings } from '#stores/kinds.ts';
+import type { CheckPorts } from '#vault/members/check.ts';
+import { createStoreDestination } from '#vault/members/store-destination.ts';
 import type { LoadedConfig } from '../shared/config.ts';
 import { UsageError } from '../shared/usage-error.ts';
 import {
@@ -33,8 +33,8 @@ export async function createDestinationOpener(
 ): Promise<CheckPorts['openDestination']> {
   const { config, path } = ctx;
   // Loads the AWS SDK only for buckets.
-  const { toCredentialsReader } = await import('../../stores/s3/open.ts');
-  const { openS3Destination } = await import('../../aws/open.ts');
+  const { toCredentialsReader } = await import('#stores/s3/open.ts');
+  const { openS3Destination } = await import('#aws/open.ts');
   const { s3, folder } = config.vault;
   // A copy by the operating system cannot be slowed down.
   const isLimited = config.backgroundRateLimit !== undefined;

@@ -1,8 +1,8 @@
-import type { Config } from '../../config/schema.ts';
-import { getErrorMessage } from '../../core/errors.ts';
-import type { Vault } from '../../core/vault.ts';
-import { readMembers, type UnreadableMember } from '../../vault/members/members.ts';
-import { type MemberStatus, readMemberStatuses } from '../../vault/members/status.ts';
+import type { Config } from '#config/schema.ts';
+import { getErrorMessage } from '#core/errors.ts';
+import type { Vault } from '#core/vault.ts';
+import { readMembers, type UnreadableMember } from '#vault/members/members.ts';
+import { type MemberStatus, readMemberStatuses } from '#vault/members/status.ts';
 
 /** The status of every member, and what could not be read. */
 export interface MembersOverview {

@@ -1,15 +1,10 @@
 import { lstat, mkdir, readFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import type { DeliveryReceipt } from '../../core/members/delivery.ts';
-import type { ReadBack } from '../../core/members/read-back.ts';
-import { getSignatureKey } from '../../vault/layout/layout.ts';
-import { readDeliveryReceiptsNewestFirst } from '../../vault/members/deliveries.ts';
-import {
-  findNewestDocumentSeq,
-  PROOFS,
-  readSignedDocuments,
-  type SignedDocument,
-} from '../../vault/members/documents.ts';
+import type { DeliveryReceipt } from '#core/members/delivery.ts';
+import type { ReadBack } from '#core/members/read-back.ts';
+import { getSignatureKey } from '#vault/layout/layout.ts';
+import { readDeliveryReceiptsNewestFirst } from '#vault/members/deliveries.ts';
+import { findNewestDocumentSeq, PROOFS, readSignedDocuments, type SignedDocument } from '#vault/members/documents.ts';
 import type { Context } from '../shared/context.ts';
 import { FileExists, FileNotWritten, writeNewFile } from '../shared/system/new-file.ts';
 import { openRegistryVault, requireMember } from './registry.ts';

@@ -1,9 +1,9 @@
-import { type Member, MemberId } from '../../core/members/members.ts';
-import type { Vault } from '../../core/vault.ts';
-import { initOrAssertVaultNetwork } from '../../vault/logs/format.ts';
-import type { CheckPorts } from '../../vault/members/check.ts';
-import { readMember } from '../../vault/members/members.ts';
-import { limitDestination } from '../../vault/members/rate-limit.ts';
+import { type Member, MemberId } from '#core/members/members.ts';
+import type { Vault } from '#core/vault.ts';
+import { initOrAssertVaultNetwork } from '#vault/logs/format.ts';
+import type { CheckPorts } from '#vault/members/check.ts';
+import { readMember } from '#vault/members/members.ts';
+import { limitDestination } from '#vault/members/rate-limit.ts';
 import type { Context } from '../shared/context.ts';
 import { formatCallerName } from '../shared/requests/caller.ts';
 import { findBackgroundRateLimit } from '../shared/transfer/background-rate.ts';

@@ -1,9 +1,9 @@
-import { type VaultLocation } from '../../config/schema.ts';
-import { getRegionPartition } from '../../core/aws/partitions.ts';
-import { type BucketDestination, MemberDestination } from '../../core/members/destination.ts';
-import { MemberId } from '../../core/members/members.ts';
-import { normalizeServerUrl } from '../../core/parsing/normalize-url.ts';
-import { withBucketSettings } from '../../stores/kinds.ts';
+import { type VaultLocation } from '#config/schema.ts';
+import { getRegionPartition } from '#core/aws/partitions.ts';
+import { type BucketDestination, MemberDestination } from '#core/members/destination.ts';
+import { MemberId } from '#core/members/members.ts';
+import { normalizeServerUrl } from '#core/parsing/normalize-url.ts';
+import { withBucketSettings } from '#stores/kinds.ts';
 import type { LoadedConfig } from '../shared/config.ts';
 import { UsageError } from '../shared/usage-error.ts';
 import { formatVaultLocation } from '../shared/vaults.ts';

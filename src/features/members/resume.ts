@@ -1,6 +1,6 @@
-import { EMPTIED } from '../../core/members/check-reports.ts';
-import { type Member, needsDestinationCheck } from '../../core/members/members.ts';
-import { runRequestedCheck } from '../../vault/members/check.ts';
+import { EMPTIED } from '#core/members/check-reports.ts';
+import { type Member, needsDestinationCheck } from '#core/members/members.ts';
+import { runRequestedCheck } from '#vault/members/check.ts';
 import type { Context } from '../shared/context.ts';
 import { type DeployedDelivery, openAwsDeliveryIfDeployed } from './deployed-delivery.ts';
 import { hasPassedCheck, type MemberResult, toCheckStartedResult, toMemberResult } from './member-result.ts';

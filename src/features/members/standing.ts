@@ -1,9 +1,9 @@
-import { wantsChainFiles } from '../../core/members/delivery.ts';
-import { type Member, needsDestinationCheck } from '../../core/members/members.ts';
-import type { MemberFacts } from '../../core/members/phase.ts';
-import { judgeMember, type Standing, type Viewpoint } from '../../core/members/standing.ts';
-import { isServiceRunning } from '../../core/time/heartbeat.ts';
-import type { MemberSummary } from '../../vault/members/status.ts';
+import { wantsChainFiles } from '#core/members/delivery.ts';
+import { type Member, needsDestinationCheck } from '#core/members/members.ts';
+import type { MemberFacts } from '#core/members/phase.ts';
+import { judgeMember, type Standing, type Viewpoint } from '#core/members/standing.ts';
+import { isServiceRunning } from '#core/time/heartbeat.ts';
+import type { MemberSummary } from '#vault/members/status.ts';
 import type { Context } from '../shared/context.ts';
 import { readHeartbeat, toHeartbeat } from '../shared/schedules/schedules.ts';
 import { isMemberDisabled } from './disabled.ts';

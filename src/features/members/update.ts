@@ -1,7 +1,7 @@
-import { isChainNode } from '../../config/order.ts';
-import { isDeliveryDue, MANUAL_SUSPENSION_FAULT, type Member, type MemberAction } from '../../core/members/members.ts';
-import { listKnownChains } from '../../vault/logs/manifests.ts';
-import { updateMember } from '../../vault/members/members.ts';
+import { isChainNode } from '#config/order.ts';
+import { isDeliveryDue, MANUAL_SUSPENSION_FAULT, type Member, type MemberAction } from '#core/members/members.ts';
+import { listKnownChains } from '#vault/logs/manifests.ts';
+import { updateMember } from '#vault/members/members.ts';
 import type { Context } from '../shared/context.ts';
 import { UsageError } from '../shared/usage-error.ts';
 import { openAwsDeliveryIfDeployed } from './deployed-delivery.ts';

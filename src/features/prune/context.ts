@@ -1,6 +1,6 @@
-import type { VaultLocation } from '../../config/schema.ts';
-import type { Vault } from '../../core/vault.ts';
-import { withReserveReleaseOnDiskFull } from '../../local/disk/reserve.ts';
+import type { VaultLocation } from '#config/schema.ts';
+import type { Vault } from '#core/vault.ts';
+import { withReserveReleaseOnDiskFull } from '#local/disk/reserve.ts';
 import type { Context } from '../shared/context.ts';
 
 /** The context of retention, with the config's vault already open. */

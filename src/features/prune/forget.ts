@@ -1,24 +1,19 @@
-import { isSecondVaultCopiedOnAws } from '../../config/from-aws.ts';
-import { hasOpenLoss } from '../../core/decision/condition.ts';
-import { describeKeepReason } from '../../core/decision/keep-reasons.ts';
-import { formatBytes } from '../../core/text/format-bytes.ts';
-import { formatCount } from '../../core/text/format-count.ts';
-import { formatSuggestion } from '../../core/text/nearest.ts';
-import type { Vault } from '../../core/vault.ts';
-import { createSeqRange, filterConcurrent } from '../../vault/access/concurrency.ts';
-import { listExistingNodes } from '../../vault/audit/nodes.ts';
-import { copyWithSignature } from '../../vault/copies/copy-object.ts';
-import {
-  findNewestSetSeq,
-  readManifestIfIntact,
-  readTombstone,
-  requireSetBySelector,
-} from '../../vault/logs/manifests.ts';
-import { toRetentionResults } from '../../vault/retention/results.ts';
-import type { RetentionPlan } from '../../vault/retention/retain.ts';
-import { acceptLoss } from '../../vault/sets/accepted-losses.ts';
-import { FORGET_WAIT_DAYS, requestForget } from '../../vault/sets/forget-requests.ts';
-import { listKeptSeqs } from '../../vault/sets/kept.ts';
+import { isSecondVaultCopiedOnAws } from '#config/from-aws.ts';
+import { hasOpenLoss } from '#core/decision/condition.ts';
+import { describeKeepReason } from '#core/decision/keep-reasons.ts';
+import { formatBytes } from '#core/text/format-bytes.ts';
+import { formatCount } from '#core/text/format-count.ts';
+import { formatSuggestion } from '#core/text/nearest.ts';
+import type { Vault } from '#core/vault.ts';
+import { createSeqRange, filterConcurrent } from '#vault/access/concurrency.ts';
+import { listExistingNodes } from '#vault/audit/nodes.ts';
+import { copyWithSignature } from '#vault/copies/copy-object.ts';
+import { findNewestSetSeq, readManifestIfIntact, readTombstone, requireSetBySelector } from '#vault/logs/manifests.ts';
+import { toRetentionResults } from '#vault/retention/results.ts';
+import type { RetentionPlan } from '#vault/retention/retain.ts';
+import { acceptLoss } from '#vault/sets/accepted-losses.ts';
+import { FORGET_WAIT_DAYS, requestForget } from '#vault/sets/forget-requests.ts';
+import { listKeptSeqs } from '#vault/sets/kept.ts';
 import { openSigner } from '../shared/config.ts';
 import type { Context } from '../shared/context.ts';
 import { tryRecordResults } from '../shared/evidence/evidence.ts';

@@ -1,21 +1,21 @@
 /** `prune --damaged` for the backups that only the second vault has. */
 
-import { isSecondVaultCopiedOnAws } from '../../config/from-aws.ts';
-import { listOpenLosses } from '../../core/audit/audit.ts';
-import { listDamage } from '../../core/evidence/queries.ts';
-import type { Result } from '../../core/evidence/record.ts';
-import { formatSetId } from '../../core/names.ts';
-import type { Manifest } from '../../core/sets/manifest.ts';
-import { type Vault, VaultUnavailable } from '../../core/vault.ts';
-import { readAuditRecord } from '../../vault/audit/records.ts';
-import { createFileInspector, type InspectedFiles } from '../../vault/files/inspect-files.ts';
-import { FORMAT_KEY } from '../../vault/layout/layout.ts';
-import { readManifestIfIntact, readTombstone } from '../../vault/logs/manifests.ts';
-import { resolveTrustedKeys, type Trust } from '../../vault/logs/trust.ts';
-import { readEvidence } from '../../vault/records/evidence.ts';
-import { acceptLoss, isCopyGivenUp, readAcceptedLosses } from '../../vault/sets/accepted-losses.ts';
-import { listArtifacts } from '../../vault/sets/files.ts';
-import { openRemovalLog, recordRemovals } from '../../vault/sets/removals.ts';
+import { isSecondVaultCopiedOnAws } from '#config/from-aws.ts';
+import { listOpenLosses } from '#core/audit/audit.ts';
+import { listDamage } from '#core/evidence/queries.ts';
+import type { Result } from '#core/evidence/record.ts';
+import { formatSetId } from '#core/names.ts';
+import type { Manifest } from '#core/sets/manifest.ts';
+import { type Vault, VaultUnavailable } from '#core/vault.ts';
+import { readAuditRecord } from '#vault/audit/records.ts';
+import { createFileInspector, type InspectedFiles } from '#vault/files/inspect-files.ts';
+import { FORMAT_KEY } from '#vault/layout/layout.ts';
+import { readManifestIfIntact, readTombstone } from '#vault/logs/manifests.ts';
+import { resolveTrustedKeys, type Trust } from '#vault/logs/trust.ts';
+import { readEvidence } from '#vault/records/evidence.ts';
+import { acceptLoss, isCopyGivenUp, readAcceptedLosses } from '#vault/sets/accepted-losses.ts';
+import { listArtifacts } from '#vault/sets/files.ts';
+import { openRemovalLog, recordRemovals } from '#vault/sets/removals.ts';
 import { openSigner } from '../shared/config.ts';
 import { tryRecordResults } from '../shared/evidence/evidence.ts';
 import { logProgress } from '../shared/log.ts';

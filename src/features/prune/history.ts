@@ -1,16 +1,16 @@
-import { LedgerholdError } from '../../core/errors.ts';
-import type { Result } from '../../core/evidence/record.ts';
-import { listHistoryGaps } from '../../core/history/gaps.ts';
-import { describeLosses } from '../../core/history/losses.ts';
-import { createFileInspector } from '../../vault/files/inspect-files.ts';
-import type { LiveSet } from '../../vault/retention/candidates.ts';
+import { LedgerholdError } from '#core/errors.ts';
+import type { Result } from '#core/evidence/record.ts';
+import { listHistoryGaps } from '#core/history/gaps.ts';
+import { describeLosses } from '#core/history/losses.ts';
+import { createFileInspector } from '#vault/files/inspect-files.ts';
+import type { LiveSet } from '#vault/retention/candidates.ts';
 import {
   isWaitingForReadBack,
   planRetention,
   type RetentionPlan,
   type RetentionRequest,
-} from '../../vault/retention/retain.ts';
-import { isReadBack } from '../../vault/retention/waits.ts';
+} from '#vault/retention/retain.ts';
+import { isReadBack } from '#vault/retention/waits.ts';
 import type { BaseContext } from '../shared/context.ts';
 import { logProgress, logWarning } from '../shared/log.ts';
 import { toReadResults } from './find-damage.ts';

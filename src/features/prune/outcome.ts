@@ -1,4 +1,4 @@
-import { defineError } from '../../core/errors.ts';
+import { defineError } from '#core/errors.ts';
 
 /** The result of retention: lines for the log, and damaged sets. */
 export interface RetentionOutcome {

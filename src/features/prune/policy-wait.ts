@@ -1,20 +1,20 @@
 /** `prune` ends the weeks in the vaults from which it does not delete itself. */
 
-import { isSecondVaultCopiedOnAws } from '../../config/from-aws.ts';
-import { isSameJson } from '../../core/canonical.ts';
-import type { RetentionSettings } from '../../core/decision/settings.ts';
-import { LedgerholdError } from '../../core/errors.ts';
-import type { Vault } from '../../core/vault.ts';
-import { withHangingDiskGuard } from '../../local/disk/hanging-disk.ts';
-import { FORMAT_KEY } from '../../vault/layout/layout.ts';
-import { resolveTrustedKeys } from '../../vault/logs/trust.ts';
+import { isSecondVaultCopiedOnAws } from '#config/from-aws.ts';
+import { isSameJson } from '#core/canonical.ts';
+import type { RetentionSettings } from '#core/decision/settings.ts';
+import { LedgerholdError } from '#core/errors.ts';
+import type { Vault } from '#core/vault.ts';
+import { withHangingDiskGuard } from '#local/disk/hanging-disk.ts';
+import { FORMAT_KEY } from '#vault/layout/layout.ts';
+import { resolveTrustedKeys } from '#vault/logs/trust.ts';
 import {
   endAnnouncedWeeks,
   NO_CHANGES,
   openSettingsLogs,
   recordSettings,
   type SettingsLogs,
-} from '../../vault/policy/settings.ts';
+} from '#vault/policy/settings.ts';
 import { openSigner } from '../shared/config.ts';
 import { logProgress, logWarning } from '../shared/log.ts';
 import { readConfigPublicKeys } from '../shared/signing-keys.ts';

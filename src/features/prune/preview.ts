@@ -1,14 +1,14 @@
 /** What `prune --dry-run` adds to the plan of the first vault: the second vault, and the effect of changed settings. */
 
 import * as z from 'zod';
-import { isSecondVaultCopiedOnAws } from '../../config/from-aws.ts';
-import { describeKeepReason } from '../../core/decision/keep-reasons.ts';
-import { LedgerholdError } from '../../core/errors.ts';
-import { formatSetId } from '../../core/names.ts';
-import { withoutOutageWaits } from '../../io/async/outages.ts';
-import { withHangingDiskGuard } from '../../local/disk/hanging-disk.ts';
-import { FORMAT_KEY } from '../../vault/layout/layout.ts';
-import type { RetentionPlan } from '../../vault/retention/retain.ts';
+import { isSecondVaultCopiedOnAws } from '#config/from-aws.ts';
+import { describeKeepReason } from '#core/decision/keep-reasons.ts';
+import { LedgerholdError } from '#core/errors.ts';
+import { formatSetId } from '#core/names.ts';
+import { withoutOutageWaits } from '#io/async/outages.ts';
+import { withHangingDiskGuard } from '#local/disk/hanging-disk.ts';
+import { FORMAT_KEY } from '#vault/layout/layout.ts';
+import type { RetentionPlan } from '#vault/retention/retain.ts';
 import type { Json } from '../shared/json.ts';
 import { openVault } from '../shared/vaults.ts';
 import { previewRetention } from '../status/plan/node-plan.ts';

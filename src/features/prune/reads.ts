@@ -1,7 +1,7 @@
-import type { Inspections } from '../../vault/files/inspect-files.ts';
-import type { ReadPlan } from '../../vault/retention/node-pass.ts';
-import { dependsOnRepositoryRead, type RetentionPlan, type RetentionRequest } from '../../vault/retention/retain.ts';
-import type { ExpirePorts } from '../../vault/sets/expire.ts';
+import type { Inspections } from '#vault/files/inspect-files.ts';
+import type { ReadPlan } from '#vault/retention/node-pass.ts';
+import { dependsOnRepositoryRead, type RetentionPlan, type RetentionRequest } from '#vault/retention/retain.ts';
+import type { ExpirePorts } from '#vault/sets/expire.ts';
 import { openRepositoryReader, readBudgetLeft } from '../shared/evidence/repository-reads.ts';
 import { logWarning } from '../shared/log.ts';
 import type { PruneContext } from './context.ts';

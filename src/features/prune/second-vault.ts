@@ -1,13 +1,13 @@
 /** What the config says about retention in a second vault that this machine copies to. */
 
-import type { Config, VaultLocation } from '../../config/schema.ts';
-import { runBestEffort } from '../../core/errors.ts';
-import type { RetentionPolicy } from '../../core/sets/retention-policy.ts';
-import { keepsAll } from '../../core/sets/retention-policy.ts';
-import type { Vault } from '../../core/vault.ts';
-import { FORMAT_KEY } from '../../vault/layout/layout.ts';
-import { resolveTrustedKeys } from '../../vault/logs/trust.ts';
-import { NO_CHANGES, openSettingsLogs, recordSettings } from '../../vault/policy/settings.ts';
+import type { Config, VaultLocation } from '#config/schema.ts';
+import { runBestEffort } from '#core/errors.ts';
+import type { RetentionPolicy } from '#core/sets/retention-policy.ts';
+import { keepsAll } from '#core/sets/retention-policy.ts';
+import type { Vault } from '#core/vault.ts';
+import { FORMAT_KEY } from '#vault/layout/layout.ts';
+import { resolveTrustedKeys } from '#vault/logs/trust.ts';
+import { NO_CHANGES, openSettingsLogs, recordSettings } from '#vault/policy/settings.ts';
 import { findRetentionPolicy } from '../backup/snapshot-budget.ts';
 import { openSigner } from '../shared/config.ts';
 import { readConfigPublicKeys } from '../shared/signing-keys.ts';

@@ -1,4 +1,4 @@
-import type { Vault } from '../../core/vault.ts';
+import type { Vault } from '#core/vault.ts';
 import type { Context } from '../shared/context.ts';
 
 /** The context of `serve`, with the config's vault already open. */

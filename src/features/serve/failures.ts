@@ -1,6 +1,6 @@
-import { type ErrorKind, LedgerholdError } from '../../core/errors.ts';
-import { READ_BACK_FAULTS } from '../../core/members/delivery.ts';
-import type { MemberFault } from '../../core/members/members.ts';
+import { type ErrorKind, LedgerholdError } from '#core/errors.ts';
+import { READ_BACK_FAULTS } from '#core/members/delivery.ts';
+import type { MemberFault } from '#core/members/members.ts';
 
 export const FAILURE_STEPS = [
   'schedule',

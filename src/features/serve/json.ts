@@ -1,5 +1,5 @@
 import * as z from 'zod';
-import { Assessment } from '../../core/checks/findings.ts';
+import { Assessment } from '#core/checks/findings.ts';
 import { describeError } from '../shared/errors/describe-error.ts';
 import { ErrorJson } from '../shared/errors/error-json.ts';
 import type { Json } from '../shared/json.ts';

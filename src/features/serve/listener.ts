@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import { createServer, type Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { getRequestListener } from '@hono/node-server';
-import { getErrorCode, getErrorMessage } from '../../core/errors.ts';
+import { getErrorCode, getErrorMessage } from '#core/errors.ts';
 import type { BaseContext } from '../shared/context.ts';
 import { logProgress, logWarning } from '../shared/log.ts';
 

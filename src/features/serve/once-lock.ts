@@ -1,7 +1,7 @@
 import { readlink, rm, symlink } from 'node:fs/promises';
 import { basename, join } from 'node:path';
-import { defineError, getErrorCode } from '../../core/errors.ts';
-import { createLeaseHolderId, isHolderProcessCertainlyDead, isHolderVisible } from '../../local/holder.ts';
+import { defineError, getErrorCode } from '#core/errors.ts';
+import { createLeaseHolderId, isHolderProcessCertainlyDead, isHolderVisible } from '#local/holder.ts';
 import type { LoadedConfig } from '../shared/config.ts';
 import { findConfigStateFolders } from '../shared/state.ts';
 

@@ -1,8 +1,8 @@
-import { listChainCompanionNodes } from '../../config/chain/payloads.ts';
-import { isSetNode } from '../../config/order.ts';
-import { findSecretReferences, readSecret, SecretMissing } from '../../config/secrets.ts';
-import { pause } from '../../local/timers.ts';
-import { getSetLedger } from '../../protocols/registry.ts';
+import { listChainCompanionNodes } from '#config/chain/payloads.ts';
+import { isSetNode } from '#config/order.ts';
+import { findSecretReferences, readSecret, SecretMissing } from '#config/secrets.ts';
+import { pause } from '#local/timers.ts';
+import { getSetLedger } from '#protocols/registry.ts';
 import { type RestartReport, restartStoppedNodesOrWarn } from '../backup/halted-nodes.ts';
 import { type AssessOptions, createAssessor } from '../checks/assess.ts';
 import { createCachedAssessor } from '../checks/cached-assessor.ts';

@@ -1,8 +1,8 @@
 import { existsSync } from 'node:fs';
-import type { moveToSecondAccount } from '../../config/aws/second-account.ts';
-import type { Config, VaultLocation } from '../../config/schema.ts';
-import { getBucketSettings, withBucketSettings } from '../../stores/kinds.ts';
-import { isFingerprint, toFingerprint } from '../../vault/logs/trust.ts';
+import type { moveToSecondAccount } from '#config/aws/second-account.ts';
+import type { Config, VaultLocation } from '#config/schema.ts';
+import { getBucketSettings, withBucketSettings } from '#stores/kinds.ts';
+import { isFingerprint, toFingerprint } from '#vault/logs/trust.ts';
 
 export type Draft = Pick<
   Config,

@@ -3,14 +3,14 @@ import type {
   RetainedResources,
   RetainedSecondVault,
   RetainedSecrets,
-} from '../../aws/account/retained.ts';
-import { getRegionIfUsedInNames } from '../../config/aws/named-region.ts';
-import type { Config } from '../../config/schema.ts';
-import { getSecondVaultKeyAlias, getSecondVaultStackName } from '../../core/aws/deployed-names.ts';
-import { defineError } from '../../core/errors.ts';
-import type { Vault } from '../../core/vault.ts';
-import { rewriteFile } from '../../io/system/replace-file.ts';
-import { readVaultFormat } from '../../vault/logs/format.ts';
+} from '#aws/account/retained.ts';
+import { getRegionIfUsedInNames } from '#config/aws/named-region.ts';
+import type { Config } from '#config/schema.ts';
+import { getSecondVaultKeyAlias, getSecondVaultStackName } from '#core/aws/deployed-names.ts';
+import { defineError } from '#core/errors.ts';
+import type { Vault } from '#core/vault.ts';
+import { rewriteFile } from '#io/system/replace-file.ts';
+import { readVaultFormat } from '#vault/logs/format.ts';
 import type { Context } from '../shared/context.ts';
 import type { Json } from '../shared/json.ts';
 import { assertNotReadOnly } from '../shared/vaults.ts';
@@ -58,7 +58,7 @@ export async function writeRetainedResourcesIntoConfig(
 
 /** Finds the value of the construct's prop `retained`. Rejects with `NothingRetained` or `RetainedUnusable`. */
 export async function findRetainedProp(network: string, region?: string): Promise<Json<typeof RetainedJson>> {
-  const retained = await (await import('../../aws/account/retained-by-name.ts')).findRetainedByName(network, region);
+  const retained = await (await import('#aws/account/retained-by-name.ts')).findRetainedByName(network, region);
   if ([...Object.values(retained.keys), ...retained.secrets, retained.second].some(Boolean)) return retained;
   const remedy = 'Check the name, AWS_PROFILE and AWS_REGION. A stack that still exists keeps its vault and keys.';
   throw new NothingRetained(`no destroyed stack of ${network} has left anything here`, remedy);
@@ -72,7 +72,7 @@ async function discoverRetainedInFirstAccount(
 ): Promise<FirstAccountResources> {
   const { network } = ctx.config;
   const { findRetainedSecrets, isVaultStackDeployed, createKmsSecretsSfnClients } = await import(
-    '../../aws/account/retained.ts'
+    '#aws/account/retained.ts'
   );
   const clients = createKmsSecretsSfnClients(region);
   const hasStack = await isVaultStackDeployed(clients, network);
@@ -100,8 +100,8 @@ async function discoverFirstVault(
   }
   assertPrefixIsNetworkName(vault.s3, network);
   await assertVaultBelongsToNetwork(await ctx.openVault(), network);
-  const { tryResolveKeyAliasToArn } = await import('../../aws/kms/key-states.ts');
-  const { discoverRetainedResources } = await import('../../aws/account/retained.ts');
+  const { tryResolveKeyAliasToArn } = await import('#aws/kms/key-states.ts');
+  const { discoverRetainedResources } = await import('#aws/account/retained.ts');
   const address = { region: aws?.region, account: aws?.account, ...vault.s3 };
   // A config with recipients names no key for backups, so the stack creates one. Earlier files name their own.
   const backups = encryption.kms;
@@ -149,7 +149,7 @@ async function discoverSecondVault(
   const { account, region } = s3 ?? {};
   if (s3 === undefined || account === undefined || region === undefined || s3.endpoint !== undefined)
     return { mayBeFirstAccount: true };
-  const { discoverRetainedSecondVault, tryFetchCallerAccount } = await import('../../aws/account/retained.ts');
+  const { discoverRetainedSecondVault, tryFetchCallerAccount } = await import('#aws/account/retained.ts');
   const mayBeFirstAccount = account === aws?.account;
   if (!mayBeFirstAccount && (await tryFetchCallerAccount(region)) !== account) return { mayBeFirstAccount: true };
   const second = await discoverRetainedSecondVault(

@@ -1,9 +1,9 @@
 import { readFile } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 import * as z from 'zod';
-import { getRegionPartition, parseAccountId, REGION_NAME } from '../../core/aws/partitions.ts';
-import { getErrorCode } from '../../core/errors.ts';
-import { ledgers } from '../../protocols/ledgers.ts';
+import { getRegionPartition, parseAccountId, REGION_NAME } from '#core/aws/partitions.ts';
+import { getErrorCode } from '#core/errors.ts';
+import { ledgers } from '#protocols/ledgers.ts';
 import type { BaseContext } from '../shared/context.ts';
 import type { Json } from '../shared/json.ts';
 import { PACKAGE_ROOT } from '../shared/system/package-root.ts';

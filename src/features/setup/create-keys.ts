@@ -1,12 +1,12 @@
 import { generateKeyPairSync } from 'node:crypto';
 import { join } from 'node:path';
 import { identityToRecipient } from 'age-encryption';
-import { getErrorCode } from '../../core/errors.ts';
-import { generateAgeIdentity } from '../../io/crypto/age.ts';
-import { getWriteRemedy } from '../../io/system/file-errors.ts';
-import { createFile } from '../../io/system/replace-file.ts';
-import { readTextFile } from '../../io/system/text-file.ts';
-import { createKeyFileSigner } from '../../local/keys/key-file-signer.ts';
+import { getErrorCode } from '#core/errors.ts';
+import { generateAgeIdentity } from '#io/crypto/age.ts';
+import { getWriteRemedy } from '#io/system/file-errors.ts';
+import { createFile } from '#io/system/replace-file.ts';
+import { readTextFile } from '#io/system/text-file.ts';
+import { createKeyFileSigner } from '#local/keys/key-file-signer.ts';
 import type { BaseContext } from '../shared/context.ts';
 import type { Json } from '../shared/json.ts';
 import { FileExists, FileNotWritten } from '../shared/system/new-file.ts';

@@ -1,6 +1,6 @@
 import { isMap, isScalar, type ParsedNode, parse, parseDocument, stringify, type YAMLMap } from 'yaml';
 import * as z from 'zod';
-import { defineError } from '../../core/errors.ts';
+import { defineError } from '#core/errors.ts';
 import type { Json } from '../shared/json.ts';
 import type { StackOutputsJson } from './json.ts';
 

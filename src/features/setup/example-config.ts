@@ -1,7 +1,7 @@
 import { parse } from 'yaml';
-import type { Vault } from '../../core/vault.ts';
-import { listVaultSubfolderNames } from '../../vault/logs/manifests.ts';
-import { readManifestsNewestFirst } from '../../vault/sets/newest.ts';
+import type { Vault } from '#core/vault.ts';
+import { listVaultSubfolderNames } from '#vault/logs/manifests.ts';
+import { readManifestsNewestFirst } from '#vault/sets/newest.ts';
 import { UsageError } from '../shared/usage-error.ts';
 import { PROTOCOLS_WITH_EXAMPLE, RECIPIENT_PLACEHOLDER, readExample } from './create-config.ts';
 import { describeStoredChain } from './stored-chain.ts';

@@ -1,8 +1,8 @@
 import { writeFile } from 'node:fs/promises';
-import type { AnyNode } from '../../config/nodes.ts';
-import { isChainNode } from '../../config/order.ts';
-import type { Vault } from '../../core/vault.ts';
-import { readStoredGenesis } from '../../vault/chain/genesis.ts';
+import type { AnyNode } from '#config/nodes.ts';
+import { isChainNode } from '#config/order.ts';
+import type { Vault } from '#core/vault.ts';
+import { readStoredGenesis } from '#vault/chain/genesis.ts';
 
 /** The text of each genesis that the vault has, by the file that the config names. */
 export async function readStoredGenesisFiles(

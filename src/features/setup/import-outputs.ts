@@ -1,8 +1,8 @@
-import { ConfigMissing } from '../../config/missing.ts';
-import { MAX_CONFIG_BYTES } from '../../core/parsing/input-limits.ts';
-import { describeJsonError, tryParseJson } from '../../core/parsing/json.ts';
-import { rewriteFile } from '../../io/system/replace-file.ts';
-import { readTextFile } from '../../io/system/text-file.ts';
+import { ConfigMissing } from '#config/missing.ts';
+import { MAX_CONFIG_BYTES } from '#core/parsing/input-limits.ts';
+import { describeJsonError, tryParseJson } from '#core/parsing/json.ts';
+import { rewriteFile } from '#io/system/replace-file.ts';
+import { readTextFile } from '#io/system/text-file.ts';
 import type { BaseContext } from '../shared/context.ts';
 import type { Json } from '../shared/json.ts';
 import {

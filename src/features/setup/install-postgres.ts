@@ -1,5 +1,5 @@
-import { formatBytes } from '../../core/text/format-bytes.ts';
-import { installPostgresUnlessCached, selectPostgresRelease } from '../../io/postgres/packages/fetch.ts';
+import { formatBytes } from '#core/text/format-bytes.ts';
+import { installPostgresUnlessCached, selectPostgresRelease } from '#io/postgres/packages/fetch.ts';
 import type { BaseContext } from '../shared/context.ts';
 import type { Json } from '../shared/json.ts';
 import { UsageError } from '../shared/usage-error.ts';

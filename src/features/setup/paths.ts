@@ -1,6 +1,6 @@
 // The paths that `init` chooses. Checks read them too, and must not load what `init` needs to make keys.
 import { basename, dirname, join } from 'node:path';
-import { findHomeFolder } from '../../io/system/user.ts';
+import { findHomeFolder } from '#io/system/user.ts';
 import type { BaseContext } from '../shared/context.ts';
 
 /** `b` for b.yaml, fit for the name of a file or a unit. */

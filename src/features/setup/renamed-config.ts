@@ -1,8 +1,8 @@
 import { parse } from 'yaml';
-import type { Vault } from '../../core/vault.ts';
-import { findNewestChainManifest } from '../../vault/chain/newest-history.ts';
-import type { StoredConfig } from '../../vault/records/configs.ts';
-import { findNewestManifest } from '../../vault/sets/newest.ts';
+import type { Vault } from '#core/vault.ts';
+import { findNewestChainManifest } from '#vault/chain/newest-history.ts';
+import type { StoredConfig } from '#vault/records/configs.ts';
+import { findNewestManifest } from '#vault/sets/newest.ts';
 
 /**
  * Whether `newer` is `older` after a rename: it has a node at the same addresses, and the old names' backups ended before

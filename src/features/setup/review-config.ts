@@ -1,10 +1,10 @@
 import { parse } from 'yaml';
-import { isObject } from '../../core/parsing/json.ts';
-import { maskCredentialArguments, maskCredentials } from '../../core/text/mask-credentials.ts';
-import { DAY_MS } from '../../core/time/day.ts';
-import type { Vault } from '../../core/vault.ts';
-import { CONFIGS_PREFIX, parseConfigNumber } from '../../vault/layout/layout.ts';
-import { type StoredConfig, shareNode } from '../../vault/records/configs.ts';
+import { isObject } from '#core/parsing/json.ts';
+import { maskCredentialArguments, maskCredentials } from '#core/text/mask-credentials.ts';
+import { DAY_MS } from '#core/time/day.ts';
+import type { Vault } from '#core/vault.ts';
+import { CONFIGS_PREFIX, parseConfigNumber } from '#vault/layout/layout.ts';
+import { type StoredConfig, shareNode } from '#vault/records/configs.ts';
 
 /** Changes are shown for this many days before the config was stored. */
 const REVIEWED_DAYS = 90;

@@ -1,9 +1,9 @@
 import { existsSync } from 'node:fs';
-import { getIntervalSeconds } from '../../config/sets/every.ts';
-import { quoteShellPath } from '../../core/text/shell-quote.ts';
-import { getAgeSeconds } from '../../core/time/age.ts';
-import { type Heartbeat, isServiceRunning } from '../../core/time/heartbeat.ts';
-import { readTextFile } from '../../io/system/text-file.ts';
+import { getIntervalSeconds } from '#config/sets/every.ts';
+import { quoteShellPath } from '#core/text/shell-quote.ts';
+import { getAgeSeconds } from '#core/time/age.ts';
+import { type Heartbeat, isServiceRunning } from '#core/time/heartbeat.ts';
+import { readTextFile } from '#io/system/text-file.ts';
 import type { RunResult } from '../restore/run/run.ts';
 import type { Context } from '../shared/context.ts';
 import { readHeartbeat, toHeartbeat } from '../shared/schedules/schedules.ts';

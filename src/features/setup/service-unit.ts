@@ -1,7 +1,7 @@
 import { readFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import type { Config } from '../../config/schema.ts';
-import { readUserName } from '../../io/system/user.ts';
+import type { Config } from '#config/schema.ts';
+import { readUserName } from '#io/system/user.ts';
 import type { BaseContext } from '../shared/context.ts';
 import { MANUAL_FOLDER, PACKAGE_ROOT } from '../shared/system/package-root.ts';
 import { writeIfAbsent } from './create-keys.ts';

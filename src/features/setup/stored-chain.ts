@@ -1,7 +1,7 @@
-import type { Vault } from '../../core/vault.ts';
-import { readStoredGenesis } from '../../vault/chain/genesis.ts';
-import { readChainState } from '../../vault/chain/state.ts';
-import { isDeliveredCopy } from '../../vault/members/delivered-copy.ts';
+import type { Vault } from '#core/vault.ts';
+import { readStoredGenesis } from '#vault/chain/genesis.ts';
+import { readChainState } from '#vault/chain/state.ts';
+import { isDeliveredCopy } from '#vault/members/delivered-copy.ts';
 
 /** The part of a chain's config that its backups tell. Empty if `node` is no chain. */
 export async function describeStoredChain(vault: Vault, node: string, publicKeys: readonly string[]): Promise<object> {

@@ -1,17 +1,17 @@
 import { parse } from 'yaml';
-import { moveToSecondAccount } from '../../config/aws/second-account.ts';
-import type { SetNode } from '../../config/nodes.ts';
-import { isSetNode } from '../../config/order.ts';
-import type { Config } from '../../config/schema.ts';
-import { FILE } from '../../core/kinds/file.ts';
-import { listData } from '../../core/kinds/kinds.ts';
-import { WHOLE_NODE } from '../../core/restore/backup-guard.ts';
-import type { RdsLocation } from '../../core/restore/other-region.ts';
-import type { Vault } from '../../core/vault.ts';
-import { isFingerprint, toFingerprint } from '../../vault/logs/trust.ts';
-import { addAdoptionMark, readAdoptionMarks } from '../../vault/sets/adoptions.ts';
-import { readRestoreLog } from '../../vault/sets/backup-guard.ts';
-import { findNewestManifest } from '../../vault/sets/newest.ts';
+import { moveToSecondAccount } from '#config/aws/second-account.ts';
+import type { SetNode } from '#config/nodes.ts';
+import { isSetNode } from '#config/order.ts';
+import type { Config } from '#config/schema.ts';
+import { FILE } from '#core/kinds/file.ts';
+import { listData } from '#core/kinds/kinds.ts';
+import { WHOLE_NODE } from '#core/restore/backup-guard.ts';
+import type { RdsLocation } from '#core/restore/other-region.ts';
+import type { Vault } from '#core/vault.ts';
+import { isFingerprint, toFingerprint } from '#vault/logs/trust.ts';
+import { addAdoptionMark, readAdoptionMarks } from '#vault/sets/adoptions.ts';
+import { readRestoreLog } from '#vault/sets/backup-guard.ts';
+import { findNewestManifest } from '#vault/sets/newest.ts';
 import type { BaseContext, Context } from '../shared/context.ts';
 import type { Json } from '../shared/json.ts';
 import { readPublicKeys } from '../shared/signing-keys.ts';
@@ -28,7 +28,7 @@ import { chooseStoredConfig, findVault, type RecoverRequest } from './recover-co
 
 export type TakeOver = Json<typeof TakeOverJson>;
 
-const loadAws = () => import('../../aws/account/retained.ts');
+const loadAws = () => import('#aws/account/retained.ts');
 
 /**
  * After the loss of the first Region or account: deletes the second vault's stack, and adopts its bucket in the config.
@@ -98,7 +98,7 @@ export async function takeOverForConstruct(
     { ...s3, account, region },
     { network },
   );
-  await (await import('../../aws/account/second-stack.ts')).blockNewVault(clients.kms, network, keys.vault);
+  await (await import('#aws/account/second-stack.ts')).blockNewVault(clients.kms, network, keys.vault);
   const deletedStack = await deleteStack(ctx, region, bucket);
   const paused = await pauseBackups(ctx, vault, config.nodes.filter(isSetNode));
   const earlierKeys = [
@@ -124,7 +124,7 @@ async function isDeployed(network: string, region: string): Promise<boolean> {
 
 async function deleteStack(ctx: BaseContext, region: string, bucket: string): Promise<string | null> {
   ctx.report({ type: 'progress', message: `deleting the stack of ${bucket}; the bucket, its key and all copies stay` });
-  const { deleteSecondVaultStack } = await import('../../aws/account/second-stack.ts');
+  const { deleteSecondVaultStack } = await import('#aws/account/second-stack.ts');
   return (await deleteSecondVaultStack(region, bucket, ctx.signal)) ?? null;
 }
 

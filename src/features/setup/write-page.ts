@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs';
 import { rename } from 'node:fs/promises';
-import { getWriteRemedy } from '../../io/system/file-errors.ts';
-import { writeFileAtomically } from '../../io/system/replace-file.ts';
+import { getWriteRemedy } from '#io/system/file-errors.ts';
+import { writeFileAtomically } from '#io/system/replace-file.ts';
 import { formatRecoveryPage, getRecoveryPagePath, type PageSource } from '../shared/advice/recovery-page.ts';
 import type { BaseContext } from '../shared/context.ts';
 import { FileNotWritten } from '../shared/system/new-file.ts';

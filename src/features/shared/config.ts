@@ -1,22 +1,22 @@
 import { dirname } from 'node:path';
-import { getChainCompanionNode, listChainCompanionNodes } from '../../config/chain/payloads.ts';
-import { ConfigMissing } from '../../config/missing.ts';
-import type { AnyNode } from '../../config/nodes.ts';
-import { parseConfig } from '../../config/parse.ts';
-import { assertNoPlaceholders } from '../../config/placeholders.ts';
-import type { Config } from '../../config/schema.ts';
-import type { SecretSources } from '../../config/secrets.ts';
-import { omitArchives } from '../../config/sets/archives.ts';
-import { defineError, getErrorCode } from '../../core/errors.ts';
-import { MAX_CONFIG_BYTES } from '../../core/parsing/input-limits.ts';
-import type { ConvertFileTime, Encryption, Signer } from '../../core/ports.ts';
-import { formatSuggestion } from '../../core/text/nearest.ts';
-import type { Vault } from '../../core/vault.ts';
-import { noEncryption } from '../../io/crypto/no-encryption.ts';
-import type { TokenCache } from '../../io/http/token-cache.ts';
-import { FileTooLarge } from '../../io/system/file-errors.ts';
-import { readTextFile } from '../../io/system/text-file.ts';
-import { createKeyFileSigner } from '../../local/keys/key-file-signer.ts';
+import { getChainCompanionNode, listChainCompanionNodes } from '#config/chain/payloads.ts';
+import { ConfigMissing } from '#config/missing.ts';
+import type { AnyNode } from '#config/nodes.ts';
+import { parseConfig } from '#config/parse.ts';
+import { assertNoPlaceholders } from '#config/placeholders.ts';
+import type { Config } from '#config/schema.ts';
+import type { SecretSources } from '#config/secrets.ts';
+import { omitArchives } from '#config/sets/archives.ts';
+import { defineError, getErrorCode } from '#core/errors.ts';
+import { MAX_CONFIG_BYTES } from '#core/parsing/input-limits.ts';
+import type { ConvertFileTime, Encryption, Signer } from '#core/ports.ts';
+import { formatSuggestion } from '#core/text/nearest.ts';
+import type { Vault } from '#core/vault.ts';
+import { noEncryption } from '#io/crypto/no-encryption.ts';
+import type { TokenCache } from '#io/http/token-cache.ts';
+import { FileTooLarge } from '#io/system/file-errors.ts';
+import { readTextFile } from '#io/system/text-file.ts';
+import { createKeyFileSigner } from '#local/keys/key-file-signer.ts';
 import { resolveUserPath } from './system/paths.ts';
 
 /** A valid config. Loading it contacts nothing and reads no secret. */
@@ -69,7 +69,7 @@ export async function loadConfig(
     env,
     readFile: (path) => readTextFile(resolveFromConfigFolder(path)),
     // Loads the AWS SDK only if it is needed.
-    secretsManager: async (id) => (await import('../../aws/secrets/read-secret.ts')).readSecretValue(id),
+    secretsManager: async (id) => (await import('#aws/secrets/read-secret.ts')).readSecretValue(id),
   };
   return { configFile, configText: text, config: parse(name, text), path: resolveFromConfigFolder, secrets };
 }
@@ -102,13 +102,13 @@ export async function openEncryption(
   const { recipients } = encryption;
   if (recipients !== undefined) {
     // Imported here, because loading the age library takes a tenth of a second.
-    const { createAgeEncryption } = await import('../../io/crypto/age.ts');
+    const { createAgeEncryption } = await import('#io/crypto/age.ts');
     return {
       ...createAgeEncryption([...recipients, ...(testRecipient === undefined ? [] : [testRecipient])]),
       recipients,
     };
   }
-  const { openKmsEncryption } = await import('../../aws/open.ts');
+  const { openKmsEncryption } = await import('#aws/open.ts');
   return openKmsEncryption(encryption.kms);
 }
 
@@ -117,6 +117,6 @@ export async function openSigner({
   path,
 }: Pick<LoadedConfig, 'path'> & { readonly config: Pick<Config, 'signing'> }): Promise<Signer> {
   if (signing.keyFile !== undefined) return createKeyFileSigner(path(signing.keyFile));
-  const { openKmsSigner } = await import('../../aws/open.ts');
+  const { openKmsSigner } = await import('#aws/open.ts');
   return openKmsSigner(signing.kms);
 }

@@ -1,6 +1,6 @@
-import { omitSecretVariables } from '../../config/secrets.ts';
-import type { Clock, ConvertFileTime, Decryption } from '../../core/ports.ts';
-import type { Vault } from '../../core/vault.ts';
+import { omitSecretVariables } from '#config/secrets.ts';
+import type { Clock, ConvertFileTime, Decryption } from '#core/ports.ts';
+import type { Vault } from '#core/vault.ts';
 import type { LoadedConfig } from './config.ts';
 import type { DatabaseAccess } from './logins/database-access.ts';
 import { readConfigPublicKeys, readPublicKeys } from './signing-keys.ts';

@@ -1,5 +1,5 @@
-import type { Decryption } from '../../core/ports.ts';
-import { readTextFile } from '../../io/system/text-file.ts';
+import type { Decryption } from '#core/ports.ts';
+import { readTextFile } from '#io/system/text-file.ts';
 import type { BaseContext } from './context.ts';
 import { UsageError } from './usage-error.ts';
 
@@ -9,11 +9,11 @@ export async function openDecryption(
   identity: string | undefined,
 ): Promise<Decryption | undefined> {
   if (identity === undefined || testKey !== undefined) return testKey;
-  if (identity === 'kms') return (await import('../../aws/sets/kms-ciphers.ts')).createKmsDecryption();
+  if (identity === 'kms') return (await import('#aws/sets/kms-ciphers.ts')).createKmsDecryption();
   const text = await readTextFile(resolvePath(identity)).catch((cause: unknown) => {
     const remedy = 'Give the path of a file that exists and that you may read.';
     throw new UsageError(`${identity} cannot be read`, remedy, { cause });
   });
-  const age = await import('../../io/crypto/age.ts');
+  const age = await import('#io/crypto/age.ts');
   return Object.assign(age.createAgeDecryption(text), { recipients: await age.listAgeRecipients(text) });
 }

@@ -1,6 +1,6 @@
-import type { Comparison } from '../../core/sets/positions.ts';
-import { formatCounterValue } from '../../core/text/format-counter.ts';
-import { formatSeconds } from '../../core/time/format-seconds.ts';
+import type { Comparison } from '#core/sets/positions.ts';
+import { formatCounterValue } from '#core/text/format-counter.ts';
+import { formatSeconds } from '#core/time/format-seconds.ts';
 
 export { formatSeconds };
 

@@ -1,1 +1,1 @@
-export type { Json } from '../../core/parsing/json.ts';
+export type { Json } from '#core/parsing/json.ts';

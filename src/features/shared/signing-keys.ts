@@ -1,10 +1,10 @@
-import type { Signer } from '../../core/ports.ts';
-import type { Vault } from '../../core/vault.ts';
-import { splitPublicKeys } from '../../io/crypto/signatures.ts';
-import { readTextFile } from '../../io/system/text-file.ts';
-import { KeyFileUnusable } from '../../local/keys/key-file-signer.ts';
-import { endorseKey, isFingerprint, listKeyFingerprints, resolveTrustedKeys } from '../../vault/logs/trust.ts';
-import { listBackupSigners } from '../../vault/rotation/signers.ts';
+import type { Signer } from '#core/ports.ts';
+import type { Vault } from '#core/vault.ts';
+import { splitPublicKeys } from '#io/crypto/signatures.ts';
+import { readTextFile } from '#io/system/text-file.ts';
+import { KeyFileUnusable } from '#local/keys/key-file-signer.ts';
+import { endorseKey, isFingerprint, listKeyFingerprints, resolveTrustedKeys } from '#vault/logs/trust.ts';
+import { listBackupSigners } from '#vault/rotation/signers.ts';
 import { type LoadedConfig, openSigner } from './config.ts';
 import { UsageError } from './usage-error.ts';
 import { getAsOf, openVault } from './vaults.ts';

@@ -1,8 +1,8 @@
 import { rm, writeFile } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
-import { catchLedgerholdError, type LedgerholdError } from '../../core/errors.ts';
-import { createJsonStore, type ValueStore } from '../../local/state/json-store.ts';
-import { findStateFolders, type StateFolders, writeInStateFolder } from '../../local/state/state-folder.ts';
+import { catchLedgerholdError, type LedgerholdError } from '#core/errors.ts';
+import { createJsonStore, type ValueStore } from '#local/state/json-store.ts';
+import { findStateFolders, type StateFolders, writeInStateFolder } from '#local/state/state-folder.ts';
 import type { LoadedConfig } from './config.ts';
 
 /** Configs of one network in one folder share these folders, because they may stop the same node. */

@@ -1,4 +1,4 @@
-import { defineError } from '../../core/errors.ts';
+import { defineError } from '#core/errors.ts';
 import { toKebabCase } from './format.ts';
 
 /** The command line or the config is wrong. */

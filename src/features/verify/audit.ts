@@ -1,10 +1,10 @@
-import type { Loss } from '../../core/audit/audit.ts';
-import { LedgerholdError, readOrElse } from '../../core/errors.ts';
-import { createViolation, type Finding } from '../../core/verify/proof.ts';
-import { readAuditRecord } from '../../vault/audit/records.ts';
-import { auditNow, hasNewestChanged, recordAudit } from '../../vault/audit/schedule.ts';
-import { describeOpenLosses } from '../../vault/checks/loss.ts';
-import type { VerifyReport } from '../../vault/verify/verify.ts';
+import type { Loss } from '#core/audit/audit.ts';
+import { LedgerholdError, readOrElse } from '#core/errors.ts';
+import { createViolation, type Finding } from '#core/verify/proof.ts';
+import { readAuditRecord } from '#vault/audit/records.ts';
+import { auditNow, hasNewestChanged, recordAudit } from '#vault/audit/schedule.ts';
+import { describeOpenLosses } from '#vault/checks/loss.ts';
+import type { VerifyReport } from '#vault/verify/verify.ts';
 import { openSigner } from '../shared/config.ts';
 import type { VaultContext } from '../shared/context.ts';
 import { type AuditedVault, formatPublicKey, openAuditedVaults } from '../shared/inventory/losses.ts';

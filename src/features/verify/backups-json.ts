@@ -1,5 +1,5 @@
 import * as z from 'zod';
-import { Sha256 } from '../../core/names.ts';
+import { Sha256 } from '#core/names.ts';
 import {
   ChainReport,
   FindingJson,
@@ -8,7 +8,7 @@ import {
   SecondVaultReport,
   SetReport,
   VerifyStatusJson,
-} from '../../core/verify/verify-report.ts';
+} from '#core/verify/verify-report.ts';
 import type { Json } from '../shared/json.ts';
 import type { VerifyResult } from './verify-backups.ts';
 

@@ -1,5 +1,5 @@
-import { type HashRule } from '../../protocols/ethereum/blocks/hash-rules.ts';
-import type { ChainFileReport } from '../../protocols/ethereum/report.ts';
+import { type HashRule } from '#protocols/ethereum/blocks/hash-rules.ts';
+import type { ChainFileReport } from '#protocols/ethereum/report.ts';
 
 export type BlockTotals = Pick<ChainFileReport, 'blocks' | 'transactions' | 'bytes' | 'unchecked' | 'rules'>;
 

@@ -1,6 +1,6 @@
 import * as z from 'zod';
-import { VerifyStatusJson } from '../../core/verify/verify-report.ts';
-import { HASH_RULES } from '../../protocols/ethereum/blocks/hash-rules.ts';
+import { VerifyStatusJson } from '#core/verify/verify-report.ts';
+import { HASH_RULES } from '#protocols/ethereum/blocks/hash-rules.ts';
 import type { Json } from '../shared/json.ts';
 import { listNonSigners } from './committed-ranges.ts';
 import type { ChainFilesResult } from './verify-chain-files.ts';

@@ -5,8 +5,8 @@ import {
   type Invariant,
   type Reading,
   readsAnotherSource,
-} from '../../core/sets/positions.ts';
-import { type Finding, getWorstFindingStatus } from '../../core/verify/proof.ts';
+} from '#core/sets/positions.ts';
+import { type Finding, getWorstFindingStatus } from '#core/verify/proof.ts';
 
 /** A database in a dump that another tool made. `about` names the file, and the database if the file has several. */
 export interface DumpedNode {

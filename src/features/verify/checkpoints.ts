@@ -1,10 +1,10 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { getErrorMessage, ignoreError } from '../../core/errors.ts';
-import type { Vault } from '../../core/vault.ts';
-import { KeyFileUnusable } from '../../local/keys/key-file-signer.ts';
-import { createSignedCheckpointStore } from '../../local/state/checkpoint-file.ts';
-import type { Checkpoints } from '../../vault/verify/checkpoint.ts';
+import { getErrorMessage, ignoreError } from '#core/errors.ts';
+import type { Vault } from '#core/vault.ts';
+import { KeyFileUnusable } from '#local/keys/key-file-signer.ts';
+import { createSignedCheckpointStore } from '#local/state/checkpoint-file.ts';
+import type { Checkpoints } from '#vault/verify/checkpoint.ts';
 import { openSigner } from '../shared/config.ts';
 import type { VaultContext } from '../shared/context.ts';
 import { findConfigStateFolders } from '../shared/state.ts';

@@ -1,4 +1,4 @@
-import type { CommittedRange } from '../../protocols/ethereum/seals/verify-seals.ts';
+import type { CommittedRange } from '#protocols/ethereum/seals/verify-seals.ts';
 
 /** The validators of a range that sealed none of its blocks. */
 export const listNonSigners = ({ validators, sealed }: CommittedRange): string[] =>

@@ -1,8 +1,8 @@
 import { stat } from 'node:fs/promises';
 import { dirname } from 'node:path';
-import { type NetworkName, toInstant } from '../../core/names.ts';
-import { ForeignVault } from '../../core/storage/foreign-vault.ts';
-import type { Finding } from '../../core/verify/proof.ts';
+import { type NetworkName, toInstant } from '#core/names.ts';
+import { ForeignVault } from '#core/storage/foreign-vault.ts';
+import type { Finding } from '#core/verify/proof.ts';
 import {
   buildSeenRecord,
   compareManifestLogs,
@@ -11,14 +11,14 @@ import {
   type SeenLog,
   verifyNoFork,
   verifyNoRollbackOrFork,
-} from '../../core/verify/seen.ts';
-import { readSeenFile, updateSeenFile } from '../../local/state/seen-file.ts';
-import { verifyChainManifestsOfOtherCopy } from '../../vault/chain/other-history.ts';
-import { FORMAT_KEY } from '../../vault/layout/layout.ts';
-import { readVaultFormat } from '../../vault/logs/format.ts';
-import { resolveTrustedKeys, type Trust } from '../../vault/logs/trust.ts';
-import { readOrAddFinding } from '../../vault/logs/verify-log.ts';
-import { getLogHeads, type VerifyOptions, type VerifyReport, withVaultFindings } from '../../vault/verify/verify.ts';
+} from '#core/verify/seen.ts';
+import { readSeenFile, updateSeenFile } from '#local/state/seen-file.ts';
+import { verifyChainManifestsOfOtherCopy } from '#vault/chain/other-history.ts';
+import { FORMAT_KEY } from '#vault/layout/layout.ts';
+import { readVaultFormat } from '#vault/logs/format.ts';
+import { resolveTrustedKeys, type Trust } from '#vault/logs/trust.ts';
+import { readOrAddFinding } from '#vault/logs/verify-log.ts';
+import { getLogHeads, type VerifyOptions, type VerifyReport, withVaultFindings } from '#vault/verify/verify.ts';
 import type { BaseContext } from '../shared/context.ts';
 import { UsageError } from '../shared/usage-error.ts';
 import { openVaultAt, parseVaultLocation } from '../shared/vaults.ts';

@@ -1,8 +1,8 @@
-import { runBestEffort } from '../../core/errors.ts';
-import type { Vault } from '../../core/vault.ts';
-import { memoize } from '../../io/async/memoize.ts';
-import { listKeyHistories } from '../../vault/access/versions.ts';
-import { getFolder } from '../../vault/layout/layout.ts';
+import { runBestEffort } from '#core/errors.ts';
+import type { Vault } from '#core/vault.ts';
+import { memoize } from '#io/async/memoize.ts';
+import { listKeyHistories } from '#vault/access/versions.ts';
+import { getFolder } from '#vault/layout/layout.ts';
 
 /** The stamp of a bucket's object changes with every write, and no writer can set it back. Undefined if it cannot be read. */
 export type ReadStamp = (vault: Vault, key: string) => Promise<string | undefined>;

@@ -1,14 +1,14 @@
-import { ignoreError } from '../../core/errors.ts';
-import { listHistoryGaps } from '../../core/history/gaps.ts';
-import { hasPruned } from '../../core/history/range.ts';
-import { ColdObject } from '../../core/vault.ts';
-import { createNote, type Finding } from '../../core/verify/proof.ts';
-import type { SeenLog } from '../../core/verify/seen.ts';
-import { mapNodes } from '../../vault/access/concurrency.ts';
-import { readManifestIfIntact } from '../../vault/logs/manifests.ts';
-import { readOrAddFinding } from '../../vault/logs/verify-log.ts';
-import { listFoundDamage } from '../../vault/verify/recorded-damage.ts';
-import type { VerifyReport } from '../../vault/verify/verify.ts';
+import { ignoreError } from '#core/errors.ts';
+import { listHistoryGaps } from '#core/history/gaps.ts';
+import { hasPruned } from '#core/history/range.ts';
+import { ColdObject } from '#core/vault.ts';
+import { createNote, type Finding } from '#core/verify/proof.ts';
+import type { SeenLog } from '#core/verify/seen.ts';
+import { mapNodes } from '#vault/access/concurrency.ts';
+import { readManifestIfIntact } from '#vault/logs/manifests.ts';
+import { readOrAddFinding } from '#vault/logs/verify-log.ts';
+import { listFoundDamage } from '#vault/verify/recorded-damage.ts';
+import type { VerifyReport } from '#vault/verify/verify.ts';
 import type { VaultContext } from '../shared/context.ts';
 import { findHistoryPeriod, readNodeHistory } from '../shared/inventory/history.ts';
 

@@ -1,17 +1,12 @@
 import { readdir, stat } from 'node:fs/promises';
 import { join } from 'node:path';
-import { streamRawFileBytes } from '../../io/compression/decompressed-file.ts';
-import { createKeccak256 } from '../../protocols/ethereum/blocks/keccak.ts';
-import { type Checksums, findChecksumProblems } from '../../protocols/ethereum/files/checksums.ts';
-import {
-  concatStreams,
-  type InputFile,
-  readFileParts,
-  tryReadChecksumFile,
-} from '../../protocols/ethereum/files/parts.ts';
-import { groupSplitFiles } from '../../protocols/ethereum/files/split-files.ts';
-import type { HistoryProblem } from '../../protocols/ethereum/history.ts';
-import type { ChainFileReport } from '../../protocols/ethereum/report.ts';
+import { streamRawFileBytes } from '#io/compression/decompressed-file.ts';
+import { createKeccak256 } from '#protocols/ethereum/blocks/keccak.ts';
+import { type Checksums, findChecksumProblems } from '#protocols/ethereum/files/checksums.ts';
+import { concatStreams, type InputFile, readFileParts, tryReadChecksumFile } from '#protocols/ethereum/files/parts.ts';
+import { groupSplitFiles } from '#protocols/ethereum/files/split-files.ts';
+import type { HistoryProblem } from '#protocols/ethereum/history.ts';
+import type { ChainFileReport } from '#protocols/ethereum/report.ts';
 import type { BaseContext } from '../shared/context.ts';
 import { UsageError } from '../shared/usage-error.ts';
 

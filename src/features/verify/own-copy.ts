@@ -1,8 +1,8 @@
-import type { StatusView } from '../../core/members/api.ts';
-import { isAwsBucketDestination } from '../../core/members/destination.ts';
-import { getMemberPrefix } from '../../core/names.ts';
-import { createViolation, type Finding } from '../../core/verify/proof.ts';
-import { type VerifyReport, withVaultFindings } from '../../vault/verify/verify.ts';
+import type { StatusView } from '#core/members/api.ts';
+import { isAwsBucketDestination } from '#core/members/destination.ts';
+import { getMemberPrefix } from '#core/names.ts';
+import { createViolation, type Finding } from '#core/verify/proof.ts';
+import { type VerifyReport, withVaultFindings } from '#vault/verify/verify.ts';
 import type { MemberClient } from '../members/client/client.ts';
 import { type BaseContext, createVaultContext } from '../shared/context.ts';
 import { UsageError } from '../shared/usage-error.ts';

@@ -1,8 +1,8 @@
-import { isInRepository, listData } from '../../core/kinds/kinds.ts';
-import type { Manifest } from '../../core/sets/manifest.ts';
-import { createViolation, type Finding } from '../../core/verify/proof.ts';
-import { memoize } from '../../io/async/memoize.ts';
-import { findPhysicalProblems } from '../../vault/sets/outside.ts';
+import { isInRepository, listData } from '#core/kinds/kinds.ts';
+import type { Manifest } from '#core/sets/manifest.ts';
+import { createViolation, type Finding } from '#core/verify/proof.ts';
+import { memoize } from '#io/async/memoize.ts';
+import { findPhysicalProblems } from '#vault/sets/outside.ts';
 import type { VaultContext } from '../shared/context.ts';
 import type { Recording } from '../shared/evidence/recording.ts';
 import { openRepositoryReader } from '../shared/evidence/repository-reads.ts';

@@ -1,28 +1,28 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import type { ChainRecord } from '../../core/chain/chain.ts';
-import { LedgerholdError } from '../../core/errors.ts';
-import { formatBytes } from '../../core/text/format-bytes.ts';
-import { formatSeconds } from '../../core/time/format-seconds.ts';
-import type { Vault } from '../../core/vault.ts';
-import { createViolation, type Finding } from '../../core/verify/proof.ts';
-import { decompressStream } from '../../io/compression/decompress.ts';
-import { tapSha256 } from '../../io/crypto/hash-stream.ts';
-import { createKeccak256 } from '../../protocols/ethereum/blocks/keccak.ts';
+import type { ChainRecord } from '#core/chain/chain.ts';
+import { LedgerholdError } from '#core/errors.ts';
+import { formatBytes } from '#core/text/format-bytes.ts';
+import { formatSeconds } from '#core/time/format-seconds.ts';
+import type { Vault } from '#core/vault.ts';
+import { createViolation, type Finding } from '#core/verify/proof.ts';
+import { decompressStream } from '#io/compression/decompress.ts';
+import { tapSha256 } from '#io/crypto/hash-stream.ts';
+import { createKeccak256 } from '#protocols/ethereum/blocks/keccak.ts';
 import {
   type ExpectedRange,
   requireFindingsMatchExpectedRange,
   verifyRangeFile,
-} from '../../protocols/ethereum/export-range.ts';
-import type { ChainFileReport } from '../../protocols/ethereum/report.ts';
-import type { Consensus } from '../../protocols/ethereum/seals/consensus.ts';
-import type { SealReader } from '../../protocols/ethereum/seals/seal-reader.ts';
-import type { SealSpan } from '../../protocols/ethereum/seals/spans.ts';
-import { mapLazilyInGrowingBatches } from '../../vault/access/concurrency.ts';
-import { verifyRecordAgainstBlocks } from '../../vault/chain/verify-blocks.ts';
-import { getChainFileKey } from '../../vault/layout/layout.ts';
-import { tapStream } from '../../vault/transfer/artifact.ts';
+} from '#protocols/ethereum/export-range.ts';
+import type { ChainFileReport } from '#protocols/ethereum/report.ts';
+import type { Consensus } from '#protocols/ethereum/seals/consensus.ts';
+import type { SealReader } from '#protocols/ethereum/seals/seal-reader.ts';
+import type { SealSpan } from '#protocols/ethereum/seals/spans.ts';
+import { mapLazilyInGrowingBatches } from '#vault/access/concurrency.ts';
+import { verifyRecordAgainstBlocks } from '#vault/chain/verify-blocks.ts';
+import { getChainFileKey } from '#vault/layout/layout.ts';
+import { tapStream } from '#vault/transfer/artifact.ts';
 import type { BaseContext } from '../shared/context.ts';
 import type { SavedBlocks } from './saved-progress.ts';
 import { createSealThreadOptions, type TrackFiles, verifyFilesInThreads } from './threads.ts';
@@ -169,7 +169,7 @@ async function verifyRecordFilesByStreaming(
   const createSealReader =
     consensus &&
     (await (
-      await import('../../protocols/ethereum/seals/seal-reader.ts')
+      await import('#protocols/ethereum/seals/seal-reader.ts')
     ).createSealReaderFactory(keccak, consensus, createSealThreadOptions()));
   const open = async (record: ChainRecord) => ({
     record,

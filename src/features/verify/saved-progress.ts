@@ -1,28 +1,23 @@
 import { rm } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import * as z from 'zod';
-import { getErrorMessage, readOrElse } from '../../core/errors.ts';
-import { toInstant } from '../../core/names.ts';
-import { formatCount } from '../../core/text/format-count.ts';
-import { DAY_MS } from '../../core/time/day.ts';
-import { getVaultId, type Vault } from '../../core/vault.ts';
-import { CHECKPOINT_DAYS } from '../../core/verify/checkpoint.ts';
-import { type Finding, getWorstFindingStatus } from '../../core/verify/proof.ts';
-import { FindingJson, type Limit } from '../../core/verify/verify-report.ts';
-import { mapConcurrent } from '../../io/async/map-concurrent.ts';
-import { memoize } from '../../io/async/memoize.ts';
-import { sha256 } from '../../io/crypto/digest.ts';
-import { resolveRealPath } from '../../local/disk/real-path.ts';
-import {
-  appendProgress,
-  PROGRESS_SUFFIX,
-  readProgress,
-  removeAbandonedProgress,
-} from '../../local/state/progress-file.ts';
-import { findUserStateFolder } from '../../local/state/state-folder.ts';
-import type { SealSpan } from '../../protocols/ethereum/seals/spans.ts';
-import { type ResumeCheck, verifyStoredSha256 } from '../../vault/files/verify-files.ts';
-import { readEvidenceWithKeys } from '../../vault/records/evidence.ts';
+import { getErrorMessage, readOrElse } from '#core/errors.ts';
+import { toInstant } from '#core/names.ts';
+import { formatCount } from '#core/text/format-count.ts';
+import { DAY_MS } from '#core/time/day.ts';
+import { getVaultId, type Vault } from '#core/vault.ts';
+import { CHECKPOINT_DAYS } from '#core/verify/checkpoint.ts';
+import { type Finding, getWorstFindingStatus } from '#core/verify/proof.ts';
+import { FindingJson, type Limit } from '#core/verify/verify-report.ts';
+import { mapConcurrent } from '#io/async/map-concurrent.ts';
+import { memoize } from '#io/async/memoize.ts';
+import { sha256 } from '#io/crypto/digest.ts';
+import { resolveRealPath } from '#local/disk/real-path.ts';
+import { appendProgress, PROGRESS_SUFFIX, readProgress, removeAbandonedProgress } from '#local/state/progress-file.ts';
+import { findUserStateFolder } from '#local/state/state-folder.ts';
+import type { SealSpan } from '#protocols/ethereum/seals/spans.ts';
+import { type ResumeCheck, verifyStoredSha256 } from '#vault/files/verify-files.ts';
+import { readEvidenceWithKeys } from '#vault/records/evidence.ts';
 import type { BaseContext, VaultContext } from '../shared/context.ts';
 import { readPackageVersion } from './checkpoints.ts';
 import { isInsideVault } from './copy-checkpoint.ts';

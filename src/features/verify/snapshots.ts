@@ -1,9 +1,9 @@
-import { listSnapshotReferences } from '../../core/kinds/rds.ts';
-import type { Manifest } from '../../core/sets/manifest.ts';
-import type { Finding } from '../../core/verify/proof.ts';
-import { readSnapshotCopyRecord } from '../../vault/copies/usable-copy.ts';
-import { getReason, toUnseenInRds } from '../../vault/sets/outside.ts';
-import { findMissingRdsSnapshots } from '../../vault/sets/status.ts';
+import { listSnapshotReferences } from '#core/kinds/rds.ts';
+import type { Manifest } from '#core/sets/manifest.ts';
+import type { Finding } from '#core/verify/proof.ts';
+import { readSnapshotCopyRecord } from '#vault/copies/usable-copy.ts';
+import { getReason, toUnseenInRds } from '#vault/sets/outside.ts';
+import { findMissingRdsSnapshots } from '#vault/sets/status.ts';
 import type { VaultContext } from '../shared/context.ts';
 import { createSnapshotLister } from '../shared/inventory/inventory.ts';
 import { createPhysicalBackupVerifier } from './physical-backups.ts';

@@ -1,10 +1,10 @@
-import { STALE_COPY_SECONDS } from '../../core/members/delivery-alarm.ts';
-import { getAgeSeconds } from '../../core/time/age.ts';
-import { formatSeconds } from '../../core/time/format-seconds.ts';
-import { isInFuture } from '../../core/time/future.ts';
-import { createViolation, type Finding } from '../../core/verify/proof.ts';
-import { readChainManifestsNewestFirst } from '../../vault/chain/newest-history.ts';
-import { withVaultFindings } from '../../vault/verify/verify.ts';
+import { STALE_COPY_SECONDS } from '#core/members/delivery-alarm.ts';
+import { getAgeSeconds } from '#core/time/age.ts';
+import { formatSeconds } from '#core/time/format-seconds.ts';
+import { isInFuture } from '#core/time/future.ts';
+import { createViolation, type Finding } from '#core/verify/proof.ts';
+import { readChainManifestsNewestFirst } from '#vault/chain/newest-history.ts';
+import { withVaultFindings } from '#vault/verify/verify.ts';
 import type { VaultContext } from '../shared/context.ts';
 import type { VerifyResult } from './verify-backups.ts';
 

@@ -1,11 +1,11 @@
-import { isChainNode } from '../../config/order.ts';
-import { ignoreError } from '../../core/errors.ts';
-import { formatSetId } from '../../core/names.ts';
-import { ColdObject, type Vault } from '../../core/vault.ts';
-import { createNote, type Finding } from '../../core/verify/proof.ts';
-import { mapNodes } from '../../vault/access/concurrency.ts';
-import { readManifestIfIntact } from '../../vault/logs/manifests.ts';
-import type { VerifyReport } from '../../vault/verify/verify.ts';
+import { isChainNode } from '#config/order.ts';
+import { ignoreError } from '#core/errors.ts';
+import { formatSetId } from '#core/names.ts';
+import { ColdObject, type Vault } from '#core/vault.ts';
+import { createNote, type Finding } from '#core/verify/proof.ts';
+import { mapNodes } from '#vault/access/concurrency.ts';
+import { readManifestIfIntact } from '#vault/logs/manifests.ts';
+import type { VerifyReport } from '#vault/verify/verify.ts';
 import type { VaultContext } from '../shared/context.ts';
 import { describeUpgradeSinceSet } from '../shared/ledgers/network-upgrade.ts';
 

@@ -1,6 +1,6 @@
-import type { RuleChoice } from '../../protocols/ethereum/blocks/hash-rules.ts';
-import type { InputFile } from '../../protocols/ethereum/files/parts.ts';
-import { assertNoDamagedFileIsSplitPart } from '../../protocols/ethereum/files/split-files.ts';
+import type { RuleChoice } from '#protocols/ethereum/blocks/hash-rules.ts';
+import type { InputFile } from '#protocols/ethereum/files/parts.ts';
+import { assertNoDamagedFileIsSplitPart } from '#protocols/ethereum/files/split-files.ts';
 import {
   findHistoryProblems,
   getChainStatus,
@@ -9,14 +9,10 @@ import {
   type HistoryVerdict,
   resolveLastBlockHash,
   sortByFirstBlock,
-} from '../../protocols/ethereum/history.ts';
-import type { ChainFileReport } from '../../protocols/ethereum/report.ts';
-import { findGenesisProblems } from '../../protocols/ethereum/seals/verify-genesis.ts';
-import {
-  type CommittedRange,
-  type SealVerification,
-  verifySeals,
-} from '../../protocols/ethereum/seals/verify-seals.ts';
+} from '#protocols/ethereum/history.ts';
+import type { ChainFileReport } from '#protocols/ethereum/report.ts';
+import { findGenesisProblems } from '#protocols/ethereum/seals/verify-genesis.ts';
+import { type CommittedRange, type SealVerification, verifySeals } from '#protocols/ethereum/seals/verify-seals.ts';
 import type { BaseContext } from '../shared/context.ts';
 import { type BlockTotals, sumBlockTotals } from './block-totals.ts';
 import { type Genesis, readGenesis } from './genesis.ts';

@@ -1,4 +1,4 @@
-import type { Clock } from '../../core/ports.ts';
+import type { Clock } from '#core/ports.ts';
 
 /** Times count from the answer, so that callers share a slow one. */
 export interface CacheOptions<T> {

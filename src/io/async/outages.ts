@@ -1,6 +1,6 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
-import { getErrorMessage } from '../../core/errors.ts';
-import { formatSeconds } from '../../core/time/format-seconds.ts';
+import { getErrorMessage } from '#core/errors.ts';
+import { formatSeconds } from '#core/time/format-seconds.ts';
 import { getRetrySecondsLeft, withRetryLimits } from './retry-limits.ts';
 
 /** Ten minutes of outage, and time for the server to come up. */

@@ -1,4 +1,4 @@
-import { defineError } from '../../core/errors.ts';
+import { defineError } from '#core/errors.ts';
 import { withoutOutageWaits } from './outages.ts';
 import { withRetryLimits } from './retry-limits.ts';
 

@@ -1,5 +1,5 @@
 import { pipeline } from 'node:stream/promises';
-import { defineError, LedgerholdError } from '../../core/errors.ts';
+import { defineError, LedgerholdError } from '#core/errors.ts';
 import { startProgram } from '../process/program.ts';
 import { CompressionDamaged } from '../system/file-errors.ts';
 

@@ -1,7 +1,7 @@
 import { pipeline, Readable, type Transform } from 'node:stream';
 import { types } from 'node:util';
 import { crc32, createInflateRaw, createZstdDecompress } from 'node:zlib';
-import { getErrorCode } from '../../core/errors.ts';
+import { getErrorCode } from '#core/errors.ts';
 import { CompressionDamaged } from '../system/file-errors.ts';
 import { type ByteReader, createByteReader } from './byte-reader.ts';
 import { consumeGzipHeader, verifyGzipTrailer } from './gzip-members.ts';

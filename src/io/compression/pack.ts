@@ -1,7 +1,7 @@
 import type { BigIntStats } from 'node:fs';
 import { open, readdir, stat } from 'node:fs/promises';
 import { join } from 'node:path';
-import { getErrorMessage } from '../../core/errors.ts';
+import { getErrorMessage } from '#core/errors.ts';
 import { detachChunkBuffer } from '../streams/chunks.ts';
 import { computeTarChecksum, countTarPadding, TAR_BLOCK_BYTES, TAR_FIELDS } from './tar-header.ts';
 

@@ -1,4 +1,4 @@
-import { defineError } from '../../core/errors.ts';
+import { defineError } from '#core/errors.ts';
 import type { ByteReader } from './byte-reader.ts';
 import { computeTarChecksum, countTarPadding, parseTarHeader, TAR_BLOCK_BYTES, type TarHeader } from './tar-header.ts';
 

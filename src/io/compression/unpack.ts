@@ -1,5 +1,5 @@
 import type { Writable } from 'node:stream';
-import { defineError } from '../../core/errors.ts';
+import { defineError } from '#core/errors.ts';
 import { startProgram } from '../process/program.ts';
 
 /** `tar` could not write all files. */

@@ -1,6 +1,6 @@
 import { createCipheriv, createDecipheriv } from 'node:crypto';
 import { Stanza } from 'age-encryption';
-import type { ByteFilter } from '../../core/ports.ts';
+import type { ByteFilter } from '#core/ports.ts';
 import { decryptWithCustomIdentity, encryptToRecipients } from './age.ts';
 
 /** Its body is the file key in an AES key wrap (RFC 3394), which leaves a post-quantum recipient its strength. */

@@ -7,9 +7,9 @@ import {
   identityToRecipient,
   type Recipient,
 } from 'age-encryption';
-import { defineError, LedgerholdError } from '../../core/errors.ts';
-import { assertStorable, type SizeLimit } from '../../core/parsing/stored-limits.ts';
-import type { ByteFilter, Encryption } from '../../core/ports.ts';
+import { defineError, LedgerholdError } from '#core/errors.ts';
+import { assertStorable, type SizeLimit } from '#core/parsing/stored-limits.ts';
+import type { ByteFilter, Encryption } from '#core/ports.ts';
 import { splitOffHead } from '../streams/chunks.ts';
 import { decryptStream, encryptStream, isKmsEnvelope, KMS_ENVELOPE_MAGIC, type StreamKey } from './sealed-stream.ts';
 

@@ -1,6 +1,6 @@
 import { createHash, hash as hashOnce } from 'node:crypto';
-import type { Digest } from '../../core/canonical.ts';
-import type { Sha256 } from '../../core/names.ts';
+import type { Digest } from '#core/canonical.ts';
+import type { Sha256 } from '#core/names.ts';
 
 export const sha256: Digest = (bytes) => hashOnce('sha256', bytes) as Sha256;
 

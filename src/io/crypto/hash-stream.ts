@@ -2,7 +2,7 @@ import { createHash } from 'node:crypto';
 import { availableParallelism } from 'node:os';
 import { crc32 } from 'node:zlib';
 import pLimit from 'p-limit';
-import type { Sha256 } from '../../core/names.ts';
+import type { Sha256 } from '#core/names.ts';
 import { freeBuffer } from '../streams/chunks.ts';
 import { startThread } from '../threads/thread.ts';
 

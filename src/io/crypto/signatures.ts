@@ -1,6 +1,6 @@
 import { createPublicKey, type KeyObject, verify } from 'node:crypto';
-import { defineError } from '../../core/errors.ts';
-import type { Sha256 } from '../../core/names.ts';
+import { defineError } from '#core/errors.ts';
+import type { Sha256 } from '#core/names.ts';
 import { sha256 } from './digest.ts';
 
 /**

@@ -1,5 +1,5 @@
-import type { LedgerholdError } from '../../core/errors.ts';
-import { isObject, tryParseJson } from '../../core/parsing/json.ts';
+import type { LedgerholdError } from '#core/errors.ts';
+import { isObject, tryParseJson } from '#core/parsing/json.ts';
 import type { ResponseHead } from '../async/pushback.ts';
 
 /** An answer that did not come from the server that we called. Its texts never quote the response. */

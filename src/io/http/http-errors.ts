@@ -1,5 +1,5 @@
-import { defineError } from '../../core/errors.ts';
-import { formatBytes } from '../../core/text/format-bytes.ts';
+import { defineError } from '#core/errors.ts';
+import { formatBytes } from '#core/text/format-bytes.ts';
 
 /** A URL may not be called. Errors in this file name only origin and path, because a query may hold a secret. */
 export const OriginNotAllowed = defineError('OriginNotAllowed', 'usage', (why: string) => [

@@ -1,8 +1,8 @@
 import type { IncomingMessage, RequestOptions } from 'node:http';
 import type { LookupFunction } from 'node:net';
 import { isNativeError } from 'node:util/types';
-import { getErrorCode, LedgerholdError } from '../../core/errors.ts';
-import { MAX_HTTP_RESPONSE_BYTES } from '../../core/parsing/input-limits.ts';
+import { getErrorCode, LedgerholdError } from '#core/errors.ts';
+import { MAX_HTTP_RESPONSE_BYTES } from '#core/parsing/input-limits.ts';
 import { memoize } from '../async/memoize.ts';
 import {
   BodyTooLarge,

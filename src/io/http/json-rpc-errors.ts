@@ -1,4 +1,4 @@
-import { defineError } from '../../core/errors.ts';
+import { defineError } from '#core/errors.ts';
 
 /** `name` is the endpoint's name in the config, because its URL may have a secret. */
 export const NotJsonRpc = defineError('NotJsonRpc', 'violation', (name: string, what: string) => [

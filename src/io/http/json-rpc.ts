@@ -1,5 +1,5 @@
-import { type LedgerholdError } from '../../core/errors.ts';
-import { tryParseJson } from '../../core/parsing/json.ts';
+import { type LedgerholdError } from '#core/errors.ts';
+import { tryParseJson } from '#core/parsing/json.ts';
 import { markPushback, readPushback } from '../async/pushback.ts';
 import { attributeToGateway } from './gateway.ts';
 import type { Http, HttpResponse } from './http.ts';

@@ -1,9 +1,9 @@
 import { createHmac, createPrivateKey, type KeyObject } from 'node:crypto';
 import * as oauth from 'oauth4webapi';
 import * as z from 'zod';
-import { defineError, type LedgerholdError } from '../../core/errors.ts';
-import { tryParseJson } from '../../core/parsing/json.ts';
-import { isLoopbackHost } from '../../core/parsing/loopback.ts';
+import { defineError, type LedgerholdError } from '#core/errors.ts';
+import { tryParseJson } from '#core/parsing/json.ts';
+import { isLoopbackHost } from '#core/parsing/loopback.ts';
 import { attributeToGateway, diagnoseGatewayAnswer } from './gateway.ts';
 import type { Http, HttpCall, HttpResponse } from './http.ts';
 import { withRateLimitRetry } from './paced-http.ts';

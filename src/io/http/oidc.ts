@@ -1,5 +1,5 @@
 import * as oauth from 'oauth4webapi';
-import { defineError, getErrorMessage, LedgerholdError } from '../../core/errors.ts';
+import { defineError, getErrorMessage, LedgerholdError } from '#core/errors.ts';
 import { attributeToGateway, describeAnswer, diagnoseGatewayAnswer } from './gateway.ts';
 import { createGuardedHttp } from './http.ts';
 import { consumeAsResponse, TokenServerFailed } from './oauth.ts';

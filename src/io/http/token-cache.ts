@@ -1,7 +1,7 @@
 import { createCipheriv, createDecipheriv, createHash, hkdfSync, randomBytes } from 'node:crypto';
 import pLimit, { type LimitFunction } from 'p-limit';
 import * as z from 'zod';
-import { tryOrUndefined } from '../../core/errors.ts';
+import { tryOrUndefined } from '#core/errors.ts';
 
 /** Times are in milliseconds since 1970. */
 const Token = z.object({

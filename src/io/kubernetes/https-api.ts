@@ -1,9 +1,9 @@
 import * as z from 'zod';
-import { LedgerholdError, tryOrUndefined } from '../../core/errors.ts';
-import { tryParseJson } from '../../core/parsing/json.ts';
-import { FIELD_MANAGER } from '../../core/restore/start-block.ts';
-import { ClusterRefused, ClusterUnavailable } from '../../core/restore/workloads.ts';
-import { toPrintableLine } from '../../core/text/printable.ts';
+import { LedgerholdError, tryOrUndefined } from '#core/errors.ts';
+import { tryParseJson } from '#core/parsing/json.ts';
+import { FIELD_MANAGER } from '#core/restore/start-block.ts';
+import { ClusterRefused, ClusterUnavailable } from '#core/restore/workloads.ts';
+import { toPrintableLine } from '#core/text/printable.ts';
 import { createGuardedHttp, type HttpCall, type HttpResponse } from '../http/http.ts';
 import { createOriginAllowlist } from '../http/http-guard.ts';
 import { type KubernetesApi, parseResources, type Resource } from './api.ts';

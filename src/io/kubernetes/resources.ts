@@ -1,5 +1,5 @@
-import type { Manager, WorkloadState } from '../../core/restore/workloads.ts';
-import { quoteShellArg } from '../../core/text/shell-quote.ts';
+import type { Manager, WorkloadState } from '#core/restore/workloads.ts';
+import { quoteShellArg } from '#core/text/shell-quote.ts';
 import type { Resource } from './api.ts';
 
 /** A Deployment that does not exist wants none. */

@@ -5,8 +5,8 @@ import {
   getBlockKey,
   getReplicasKey,
   POLICY_MESSAGES,
-} from '../../core/restore/start-block.ts';
-import { ClusterRefused, ClusterUnavailable } from '../../core/restore/workloads.ts';
+} from '#core/restore/start-block.ts';
+import { ClusterRefused, ClusterUnavailable } from '#core/restore/workloads.ts';
 import type { KubernetesApi } from './api.ts';
 import { getReplicas, selectLivePods } from './resources.ts';
 

@@ -1,12 +1,12 @@
-import { readOrElse, tryRead } from '../../core/errors.ts';
-import { FIELD_MANAGER, getBlockKey } from '../../core/restore/start-block.ts';
+import { readOrElse, tryRead } from '#core/errors.ts';
+import { FIELD_MANAGER, getBlockKey } from '#core/restore/start-block.ts';
 import type {
   ReleasedWorkload,
   WorkloadAccess,
   WorkloadScope,
   WorkloadState,
   Workloads,
-} from '../../core/restore/workloads.ts';
+} from '#core/restore/workloads.ts';
 import { mapConcurrent } from '../async/map-concurrent.ts';
 import type { KubernetesApi } from './api.ts';
 import { getReplicas, listManagers, selectLivePods, toWorkloadState } from './resources.ts';

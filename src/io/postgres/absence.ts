@@ -1,4 +1,4 @@
-import { getErrorMessage } from '../../core/errors.ts';
+import { getErrorMessage } from '#core/errors.ts';
 import { isDatabaseGone } from './failures.ts';
 
 /** What Node.js and libpq say if a server has accepted the connection, and then dropped it. */

@@ -1,7 +1,7 @@
-import { POSTGRES_URL_PARAMETERS, splitPostgresHosts } from '../../core/parsing/normalize-url.ts';
-import { BadPostgresSource } from '../../core/parsing/postgres-source.ts';
-import { MAX_NAME_BYTES, truncateUtf8 } from '../../core/restore/state.ts';
-import { maskVia } from '../../core/text/mask-command.ts';
+import { POSTGRES_URL_PARAMETERS, splitPostgresHosts } from '#core/parsing/normalize-url.ts';
+import { BadPostgresSource } from '#core/parsing/postgres-source.ts';
+import { MAX_NAME_BYTES, truncateUtf8 } from '#core/restore/state.ts';
+import { maskVia } from '#core/text/mask-command.ts';
 import { splitShellWords } from '../process/shell-words.ts';
 
 export interface Server {

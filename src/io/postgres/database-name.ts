@@ -1,4 +1,4 @@
-import { tryParseJson } from '../../core/parsing/json.ts';
+import { tryParseJson } from '#core/parsing/json.ts';
 import { parseConnection } from './connection.ts';
 
 /**

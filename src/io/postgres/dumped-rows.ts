@@ -1,6 +1,6 @@
 import { readFile, stat } from 'node:fs/promises';
 import { join } from 'node:path';
-import type { FactRow } from '../../core/sets/facts.ts';
+import type { FactRow } from '#core/sets/facts.ts';
 import { openDecompressed } from '../compression/decompressed-file.ts';
 import { type Program, startProgram } from '../process/program.ts';
 import { peekHead, type RemainingBytes } from '../streams/chunks.ts';

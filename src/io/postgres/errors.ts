@@ -1,6 +1,6 @@
-import { defineError } from '../../core/errors.ts';
-import { formatLargeCount } from '../../core/sets/comparison.ts';
-import { defineCaptureFailure } from '../../core/sets/receipts.ts';
+import { defineError } from '#core/errors.ts';
+import { formatLargeCount } from '#core/sets/comparison.ts';
+import { defineCaptureFailure } from '#core/sets/receipts.ts';
 import { FEATURE_NOT_SUPPORTED, type SqlRejection, SYNTAX_ERROR } from './sql-state.ts';
 
 export const WrongPassword = defineCaptureFailure('WrongPassword', 'usage');

@@ -1,7 +1,7 @@
-import { getErrorMessage, LedgerholdError } from '../../core/errors.ts';
-import { StandbyConflict } from '../../core/replication/dump-standby.ts';
-import type { CaptureFailed } from '../../core/sets/receipts.ts';
-import { maskArguments, maskCommand } from '../../core/text/mask-command.ts';
+import { getErrorMessage, LedgerholdError } from '#core/errors.ts';
+import { StandbyConflict } from '#core/replication/dump-standby.ts';
+import type { CaptureFailed } from '#core/sets/receipts.ts';
+import { maskArguments, maskCommand } from '#core/text/mask-command.ts';
 import type { ProgramEnd } from '../process/program.ts';
 import { type Connection, formatHosts, redactPassword } from './connection.ts';
 import {

@@ -1,7 +1,7 @@
 import * as z from 'zod';
-import { type ProbedDatabase, ProbeUnavailable } from '../../core/aws/probe.ts';
-import { tryParseJson } from '../../core/parsing/json.ts';
-import type { RdsEndpoint } from '../../core/restore/rds.ts';
+import { type ProbedDatabase, ProbeUnavailable } from '#core/aws/probe.ts';
+import { tryParseJson } from '#core/parsing/json.ts';
+import type { RdsEndpoint } from '#core/restore/rds.ts';
 import { parseConnection } from './connection.ts';
 import { findDatabaseName, isJsonSecret } from './database-name.ts';
 

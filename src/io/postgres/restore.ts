@@ -1,8 +1,8 @@
 import pLimit, { type LimitFunction } from 'p-limit';
-import type { LeftOut } from '../../core/restore/left-out.ts';
-import type { LoadProgress } from '../../core/restore/progress.ts';
-import type { RowCounts } from '../../core/sets/comparison.ts';
-import type { FactQuery, Facts } from '../../core/sets/facts.ts';
+import type { LeftOut } from '#core/restore/left-out.ts';
+import type { LoadProgress } from '#core/restore/progress.ts';
+import type { RowCounts } from '#core/sets/comparison.ts';
+import type { FactQuery, Facts } from '#core/sets/facts.ts';
 import { type Connection, type PostgresSource, parseConnection } from './connection.ts';
 import { findRawEncodingSql, type TocEntry } from './dumps/archive-toc.ts';
 import { CUSTOM_DUMP } from './dumps/dump.ts';

@@ -1,4 +1,4 @@
-import { getErrorCode, LedgerholdError } from '../../core/errors.ts';
+import { getErrorCode, LedgerholdError } from '#core/errors.ts';
 
 // SQLSTATEs are listed in appendix A of PostgreSQL's manual. Unlike messages, they do not depend on `lc_messages`.
 export const FEATURE_NOT_SUPPORTED = '0A000';

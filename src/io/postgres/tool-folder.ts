@@ -1,6 +1,6 @@
 import { readdir, realpath, stat } from 'node:fs/promises';
 import { basename, delimiter, dirname, join } from 'node:path';
-import { defineError } from '../../core/errors.ts';
+import { defineError } from '#core/errors.ts';
 import { runProgram } from '../process/program.ts';
 import { listCachedToolFolders } from './packages/cache.ts';
 import { isInstallable } from './packages/select.ts';

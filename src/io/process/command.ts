@@ -3,8 +3,8 @@ import { open, unlink } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { stripVTControlCharacters } from 'node:util';
-import { defineError } from '../../core/errors.ts';
-import { maskArguments, maskCommand } from '../../core/text/mask-command.ts';
+import { defineError } from '#core/errors.ts';
+import { maskArguments, maskCommand } from '#core/text/mask-command.ts';
 import { killGroup, readOutputTail, spawnDetached } from './child.ts';
 import { splitShellWords } from './shell-words.ts';
 

@@ -1,5 +1,5 @@
-import { BadPostgresSource } from '../../core/parsing/postgres-source.ts';
-import { maskCommand } from '../../core/text/mask-command.ts';
+import { BadPostgresSource } from '#core/parsing/postgres-source.ts';
+import { maskCommand } from '#core/text/mask-command.ts';
 
 /** A part of a word: in single quotes, in double quotes, after a backslash, or unquoted. */
 const WORD_PART = /'([^']*)'|"((?:[^"\\]|\\.)*)"|\\(.)|([^\s'"\\]+)/gs;

@@ -1,6 +1,6 @@
 import { types } from 'node:util';
-import { defineError, getErrorCode } from '../../core/errors.ts';
-import { formatBytes } from '../../core/text/format-bytes.ts';
+import { defineError, getErrorCode } from '#core/errors.ts';
+import { formatBytes } from '#core/text/format-bytes.ts';
 
 export const FileUnreadable = defineError('FileUnreadable', 'usage', (file: string, options?: ErrorOptions) => [
   `${file} cannot be opened`,

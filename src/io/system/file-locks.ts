@@ -1,5 +1,5 @@
 import { readdir, readFile, readlink, realpath, stat } from 'node:fs/promises';
-import { getErrorCode } from '../../core/errors.ts';
+import { getErrorCode } from '#core/errors.ts';
 import { ignoreMissingFile } from './file-errors.ts';
 
 /** Whether a process holds an fcntl lock on the file. */

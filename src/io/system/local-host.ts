@@ -1,5 +1,5 @@
 import { hostname, networkInterfaces } from 'node:os';
-import { isLoopbackHost } from '../../core/parsing/loopback.ts';
+import { isLoopbackHost } from '#core/parsing/loopback.ts';
 
 /** Whether a name or an address means this machine, whose addresses are `own`. Names are not resolved. */
 export const isThisMachine = (host: string, own: readonly string[] = listOwnAddresses()): boolean =>

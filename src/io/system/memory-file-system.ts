@@ -1,5 +1,5 @@
 import { statfsSync } from 'node:fs';
-import { tryOrUndefined } from '../../core/errors.ts';
+import { tryOrUndefined } from '#core/errors.ts';
 
 /** Magic numbers of Linux (`statfs(2)`): tmpfs and ramfs. */
 const MEMORY_FILE_SYSTEMS = new Set([0x01021994, 0x858458f6]);

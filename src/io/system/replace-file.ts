@@ -1,7 +1,7 @@
 import { closeSync, fsyncSync, openSync, renameSync, writeFileSync } from 'node:fs';
 import { chmod, chown, open, realpath, rename, rm, stat, writeFile } from 'node:fs/promises';
 import { dirname } from 'node:path';
-import { getErrorMessage } from '../../core/errors.ts';
+import { getErrorMessage } from '#core/errors.ts';
 
 /** Suffix of files that are being written. They are ignored until they are renamed. */
 export const UNFINISHED_SUFFIX = '.unfinished';

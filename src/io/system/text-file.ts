@@ -1,6 +1,6 @@
 import { open } from 'node:fs/promises';
-import { MAX_TEXT_FILE_BYTES } from '../../core/parsing/input-limits.ts';
-import { decodeText } from '../../core/text/decode-text.ts';
+import { MAX_TEXT_FILE_BYTES } from '#core/parsing/input-limits.ts';
+import { decodeText } from '#core/text/decode-text.ts';
 import { FileTooLarge } from './file-errors.ts';
 
 /** Reads a user-supplied text file, in any encoding that `decodeText` supports. Rejects with `FileTooLarge`. */

@@ -1,5 +1,5 @@
 import type { Worker } from 'node:worker_threads';
-import { defineError, type ErrorKind, LedgerholdError } from '../../core/errors.ts';
+import { defineError, type ErrorKind, LedgerholdError } from '#core/errors.ts';
 import { translateDiskFailure } from '../system/file-errors.ts';
 import { startThread } from './thread.ts';
 

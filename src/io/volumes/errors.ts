@@ -1,5 +1,5 @@
-import { defineError } from '../../core/errors.ts';
-import { defineCaptureFailure } from '../../core/sets/receipts.ts';
+import { defineError } from '#core/errors.ts';
+import { defineCaptureFailure } from '#core/sets/receipts.ts';
 
 export const KubectlFailed = defineCaptureFailure('KubectlFailed', 'external', (call: string, why: string) => [
   `\`${call}\` failed: ${why}`,

@@ -1,5 +1,5 @@
 import * as z from 'zod';
-import type { ManagedVolumeSnapshot, VolumeJanitor } from '../../core/sets/volumes.ts';
+import type { ManagedVolumeSnapshot, VolumeJanitor } from '#core/sets/volumes.ts';
 import {
   ATTEMPT,
   getSnapshotNamePrefix,

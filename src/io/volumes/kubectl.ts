@@ -1,6 +1,6 @@
 import type * as z from 'zod';
-import { tryParseJson } from '../../core/parsing/json.ts';
-import { toPrintableLine } from '../../core/text/printable.ts';
+import { tryParseJson } from '#core/parsing/json.ts';
+import { toPrintableLine } from '#core/text/printable.ts';
 import { runProgram } from '../process/program.ts';
 import { KubectlFailed } from './errors.ts';
 

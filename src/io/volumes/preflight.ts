@@ -1,6 +1,6 @@
 import * as z from 'zod';
-import { type CheckFinding, toWarnFinding } from '../../core/checks/results.ts';
-import { RETAIN_REMEDY } from '../../core/sets/volumes.ts';
+import { type CheckFinding, toWarnFinding } from '#core/checks/results.ts';
+import { RETAIN_REMEDY } from '#core/sets/volumes.ts';
 import { CannotSnapshot } from './errors.ts';
 import { ignoreForbidden, type Kubectl } from './kubectl.ts';
 import { fetchVolumeClaim, findClaimOperator, type SnapshotRequest } from './snapshot.ts';

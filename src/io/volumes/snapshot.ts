@@ -1,13 +1,13 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import * as z from 'zod';
-import { tryRead } from '../../core/errors.ts';
+import { tryRead } from '#core/errors.ts';
 import {
   CLAIM_FACT,
   NOT_RETAINED_FACT,
   type PendingSnapshot,
   VOLUME_FACT,
   type VolumeAttempt,
-} from '../../core/sets/volumes.ts';
+} from '#core/sets/volumes.ts';
 import { ATTEMPT, getSnapshotNamePrefix, NODE_LABEL, removeSnapshot, retainContent } from './contents.ts';
 import { VolumeNotCut, VolumeNotReady } from './errors.ts';
 import { retainEarlierSnapshots } from './janitor.ts';

@@ -1,8 +1,8 @@
 import { statfs } from 'node:fs/promises';
 import { types } from 'node:util';
-import { getErrorCode } from '../../core/errors.ts';
-import { formatBytes } from '../../core/text/format-bytes.ts';
-import { VaultUnavailable } from '../../core/vault.ts';
+import { getErrorCode } from '#core/errors.ts';
+import { formatBytes } from '#core/text/format-bytes.ts';
+import { VaultUnavailable } from '#core/vault.ts';
 
 const DISK_FULL_CODES: readonly string[] = ['ENOSPC', 'EDQUOT'];
 

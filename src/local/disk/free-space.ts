@@ -1,5 +1,5 @@
-import { defineError } from '../../core/errors.ts';
-import { formatBytes } from '../../core/text/format-bytes.ts';
+import { defineError } from '#core/errors.ts';
+import { formatBytes } from '#core/text/format-bytes.ts';
 import { readFreeBytes } from './disk.ts';
 
 /** The factor by which a set is expected to grow, at most, over the previous one. */

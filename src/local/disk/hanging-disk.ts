@@ -1,7 +1,7 @@
 import { statfs } from 'node:fs/promises';
-import { VaultUnavailable } from '../../core/vault.ts';
-import { getStuckCalls } from '../../io/threads/stuck-calls.ts';
-import { IDLE_TIMEOUT_MINUTES } from '../../vault/members/idle-timeout.ts';
+import { VaultUnavailable } from '#core/vault.ts';
+import { getStuckCalls } from '#io/threads/stuck-calls.ts';
+import { IDLE_TIMEOUT_MINUTES } from '#vault/members/idle-timeout.ts';
 import { pause } from '../timers.ts';
 
 const PROBE_SECONDS = 60;

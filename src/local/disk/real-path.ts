@@ -1,6 +1,6 @@
 import { realpath } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
-import { getErrorCode } from '../../core/errors.ts';
+import { getErrorCode } from '#core/errors.ts';
 
 /** `path` with every symbolic link resolved. Parts that do not exist yet stay as they are. */
 export async function resolveRealPath(path: string): Promise<string> {

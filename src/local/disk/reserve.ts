@@ -1,8 +1,8 @@
 import { randomBytes } from 'node:crypto';
 import { mkdir, open, stat, truncate } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { type Vault, VaultUnavailable } from '../../core/vault.ts';
-import { UNFINISHED } from '../../vault/layout/keys.ts';
+import { type Vault, VaultUnavailable } from '#core/vault.ts';
+import { UNFINISHED } from '#vault/layout/keys.ts';
 import { matchOwnerOfParent } from '../state/state-folder.ts';
 import { readFreeBytes } from './disk.ts';
 import { hasDiskFullCode, ignoreMissing, translateDiskErrors } from './disk-errors.ts';

@@ -1,8 +1,8 @@
 import { chmod, mkdtemp, readdir, readFile, rm, stat, utimes, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { defineError, getErrorMessage } from '../../core/errors.ts';
-import { formatBytes } from '../../core/text/format-bytes.ts';
-import { deleteWhenProcessEnds } from '../../io/process/keeper.ts';
+import { defineError, getErrorMessage } from '#core/errors.ts';
+import { formatBytes } from '#core/text/format-bytes.ts';
+import { deleteWhenProcessEnds } from '#io/process/keeper.ts';
 import { createLeaseHolderId, isHolderVisible, isLocalHolderDead } from '../holder.ts';
 import { pause } from '../timers.ts';
 import { readFreeBytes } from './disk.ts';

@@ -1,5 +1,5 @@
 import type { FileHandle } from 'node:fs/promises';
-import { splitIntoBlocks } from '../../vault/transfer/blocks.ts';
+import { splitIntoBlocks } from '#vault/transfer/blocks.ts';
 import { withPooledBuffer } from '../disk/block-buffers.ts';
 import { translateDiskErrors } from '../disk/disk-errors.ts';
 import type { FolderTree } from './folder-tree.ts';

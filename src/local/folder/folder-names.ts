@@ -1,6 +1,6 @@
 import { open, readdir } from 'node:fs/promises';
 import { join } from 'node:path';
-import { isValidKey } from '../../vault/layout/keys.ts';
+import { isValidKey } from '#vault/layout/keys.ts';
 import { ignoreMissing } from '../disk/disk-errors.ts';
 import type { FolderTree } from './folder-tree.ts';
 

@@ -1,9 +1,9 @@
 import { constants, type Stats } from 'node:fs';
 import { type FileHandle, lstat, open } from 'node:fs/promises';
 import { join } from 'node:path';
-import { type ByteRange, NoSuchKey, type ReadOptions, type StoredObject } from '../../core/vault.ts';
-import { clampToHalfOpenRange } from '../../vault/access/get-small.ts';
-import { assertValidPrefix } from '../../vault/layout/keys.ts';
+import { type ByteRange, NoSuchKey, type ReadOptions, type StoredObject } from '#core/vault.ts';
+import { clampToHalfOpenRange } from '#vault/access/get-small.ts';
+import { assertValidPrefix } from '#vault/layout/keys.ts';
 import { BLOCK_BYTES } from '../disk/block-buffers.ts';
 import { ignoreMissing, translateDiskErrors } from '../disk/disk-errors.ts';
 import { listFolderKeys, toSortedKeys } from './folder-names.ts';

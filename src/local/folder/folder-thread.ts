@@ -1,5 +1,5 @@
 import type { Worker } from 'node:worker_threads';
-import { startThread } from '../../io/threads/thread.ts';
+import { startThread } from '#io/threads/thread.ts';
 import type { FolderTree } from './folder-tree.ts';
 
 /** A folder's names (those of subfolders end in `/`), or a file's size and time of the last change. */

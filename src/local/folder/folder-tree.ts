@@ -1,9 +1,9 @@
 import type { Stats } from 'node:fs';
 import { lstat, mkdir, realpath } from 'node:fs/promises';
 import { dirname, join, resolve } from 'node:path';
-import type { ConvertFileTime } from '../../core/ports.ts';
-import { syncFolder } from '../../io/system/replace-file.ts';
-import { assertValidKey, InvalidKey, UNFINISHED } from '../../vault/layout/keys.ts';
+import type { ConvertFileTime } from '#core/ports.ts';
+import { syncFolder } from '#io/system/replace-file.ts';
+import { assertValidKey, InvalidKey, UNFINISHED } from '#vault/layout/keys.ts';
 import {
   createUnexpectedFileError,
   ignoreMissing,

@@ -1,12 +1,12 @@
 import { lstat, readdir, unlink } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { pathToFileURL } from 'node:url';
-import type { ConvertFileTime } from '../../core/ports.ts';
-import { KeyTaken, type Vault, type VaultJanitor, VaultUnavailable } from '../../core/vault.ts';
-import { hashStream } from '../../io/crypto/hash-stream.ts';
-import { toByteStream } from '../../io/streams/chunks.ts';
-import { readSmallObject } from '../../vault/access/get-small.ts';
-import { UNFINISHED } from '../../vault/layout/keys.ts';
+import type { ConvertFileTime } from '#core/ports.ts';
+import { KeyTaken, type Vault, type VaultJanitor, VaultUnavailable } from '#core/vault.ts';
+import { hashStream } from '#io/crypto/hash-stream.ts';
+import { toByteStream } from '#io/streams/chunks.ts';
+import { readSmallObject } from '#vault/access/get-small.ts';
+import { UNFINISHED } from '#vault/layout/keys.ts';
 import { ignoreMissing } from '../disk/disk-errors.ts';
 import { RESERVE } from '../disk/reserve.ts';
 import { createDurableWriter } from './folder-fill.ts';

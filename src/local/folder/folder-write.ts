@@ -2,7 +2,7 @@ import { randomUUID } from 'node:crypto';
 import { constants } from 'node:fs';
 import { type FileHandle, link, lstat, open, unlink } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { assertValidKey, InvalidKey } from '../../vault/layout/keys.ts';
+import { assertValidKey, InvalidKey } from '#vault/layout/keys.ts';
 import { ignoreMissing, ignoreOrTranslateDiskErrors, translateDiskErrors } from '../disk/disk-errors.ts';
 import { matchOwnerOfParent } from '../state/state-folder.ts';
 import {

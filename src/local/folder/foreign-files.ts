@@ -1,9 +1,9 @@
 import { readdir } from 'node:fs/promises';
 import { join } from 'node:path';
-import { defineError } from '../../core/errors.ts';
-import { isSystemPath } from '../../core/storage/system-files.ts';
-import { isVaultKey } from '../../vault/files/uncited.ts';
-import { UNFINISHED } from '../../vault/layout/keys.ts';
+import { defineError } from '#core/errors.ts';
+import { isSystemPath } from '#core/storage/system-files.ts';
+import { isVaultKey } from '#vault/files/uncited.ts';
+import { UNFINISHED } from '#vault/layout/keys.ts';
 import { ignoreMissing } from '../disk/disk-errors.ts';
 
 /** The folder for a new vault has other files in it. */

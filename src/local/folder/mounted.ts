@@ -1,7 +1,7 @@
 import { realpath } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { getErrorCode, getErrorMessage, readOrElse } from '../../core/errors.ts';
-import { VaultUnavailable } from '../../core/vault.ts';
+import { getErrorCode, getErrorMessage, readOrElse } from '#core/errors.ts';
+import { VaultUnavailable } from '#core/vault.ts';
 import { findNearestExistingPath, isSameFileSystem } from '../disk/disk.ts';
 import { translateDiskErrors } from '../disk/disk-errors.ts';
 import { createJsonStore } from '../state/json-store.ts';

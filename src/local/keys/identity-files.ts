@@ -1,6 +1,6 @@
 import { readdir, stat } from 'node:fs/promises';
 import { join } from 'node:path';
-import { readTextFile } from '../../io/system/text-file.ts';
+import { readTextFile } from '#io/system/text-file.ts';
 
 /** Larger files are not read: an age identity file has only a few lines. */
 const MAX_BYTES = 16_384;

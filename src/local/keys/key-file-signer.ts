@@ -1,12 +1,12 @@
 import { createPrivateKey, createPublicKey, generateKeyPairSync, type KeyObject, sign } from 'node:crypto';
 import type { Stats } from 'node:fs';
 import { open } from 'node:fs/promises';
-import { defineError, getErrorCode } from '../../core/errors.ts';
-import { MAX_SIGNING_KEY_BYTES } from '../../core/parsing/input-limits.ts';
-import type { Signer } from '../../core/ports.ts';
-import { decodeText } from '../../core/text/decode-text.ts';
-import { computeKeyFingerprint, isP256 } from '../../io/crypto/signatures.ts';
-import { createFile } from '../../io/system/replace-file.ts';
+import { defineError, getErrorCode } from '#core/errors.ts';
+import { MAX_SIGNING_KEY_BYTES } from '#core/parsing/input-limits.ts';
+import type { Signer } from '#core/ports.ts';
+import { decodeText } from '#core/text/decode-text.ts';
+import { computeKeyFingerprint, isP256 } from '#io/crypto/signatures.ts';
+import { createFile } from '#io/system/replace-file.ts';
 
 /**
  * Signs with an ECDSA P-256 key from a PEM file (PKCS#8 or SEC1, not encrypted) that only its owner can read, or root and

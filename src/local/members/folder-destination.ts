@@ -7,16 +7,16 @@ import {
   MemberRefused,
   MemberUnavailable,
   type Stored,
-} from '../../core/members/delivery.ts';
-import type { MemberFault } from '../../core/members/members.ts';
-import { getMemberPrefix } from '../../core/names.ts';
-import { SWEEP_GRACE_HOURS } from '../../core/sets/leftovers.ts';
-import { VaultUnavailable, VaultUnfit } from '../../core/vault.ts';
-import { computeStreamSha256 } from '../../io/crypto/digest.ts';
-import { getStuckCalls } from '../../io/threads/stuck-calls.ts';
-import { InvalidKey, UNFINISHED } from '../../vault/layout/keys.ts';
-import { systemTimer, type Timer, withIdleTimeout } from '../../vault/members/idle-timeout.ts';
-import { toMemberError } from '../../vault/members/store-destination.ts';
+} from '#core/members/delivery.ts';
+import type { MemberFault } from '#core/members/members.ts';
+import { getMemberPrefix } from '#core/names.ts';
+import { SWEEP_GRACE_HOURS } from '#core/sets/leftovers.ts';
+import { VaultUnavailable, VaultUnfit } from '#core/vault.ts';
+import { computeStreamSha256 } from '#io/crypto/digest.ts';
+import { getStuckCalls } from '#io/threads/stuck-calls.ts';
+import { InvalidKey, UNFINISHED } from '#vault/layout/keys.ts';
+import { systemTimer, type Timer, withIdleTimeout } from '#vault/members/idle-timeout.ts';
+import { toMemberError } from '#vault/members/store-destination.ts';
 import { hasDiskFullCode, ignoreMissing, translateDiskErrors } from '../disk/disk-errors.ts';
 import { resolveRealPath } from '../disk/real-path.ts';
 import { createDurableWriter } from '../folder/folder-fill.ts';

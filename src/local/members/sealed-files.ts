@@ -2,7 +2,7 @@ import { createHash } from 'node:crypto';
 import type { Stats } from 'node:fs';
 import { copyFile, lstat } from 'node:fs/promises';
 import { join } from 'node:path';
-import { createChangedObjectError, type Deliverable } from '../../core/members/delivery.ts';
+import { createChangedObjectError, type Deliverable } from '#core/members/delivery.ts';
 import { withPooledBuffer } from '../disk/block-buffers.ts';
 import { translateDiskErrors } from '../disk/disk-errors.ts';
 import { openObject } from '../folder/folder-read.ts';

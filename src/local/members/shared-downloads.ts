@@ -1,7 +1,7 @@
 import { statfs } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
-import type { StoredObject, Vault } from '../../core/vault.ts';
-import { type CachedView, createCachedView } from '../../vault/access/cached-view.ts';
+import type { StoredObject, Vault } from '#core/vault.ts';
+import { type CachedView, createCachedView } from '#vault/access/cached-view.ts';
 import { SpooledDownload } from './spooled-download.ts';
 
 type ChainFile = Pick<StoredObject, 'key' | 'size'>;

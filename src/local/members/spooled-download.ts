@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto';
 import { type FileHandle, open, unlink } from 'node:fs/promises';
 import { join } from 'node:path';
-import type { StoredObject, Vault } from '../../core/vault.ts';
+import type { StoredObject, Vault } from '#core/vault.ts';
 
 /** 50 members with four files each have 50 MiB of these in memory. */
 const CHUNK_BYTES = 256 * 1024;

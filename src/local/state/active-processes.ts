@@ -1,8 +1,8 @@
 import { randomUUID } from 'node:crypto';
 import { readdir, rm, stat, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { ignoreError } from '../../core/errors.ts';
-import { ignoreMissingFile } from '../../io/system/file-errors.ts';
+import { ignoreError } from '#core/errors.ts';
+import { ignoreMissingFile } from '#io/system/file-errors.ts';
 import { StateFolderUnwritable, writeInStateFolder } from './state-folder.ts';
 
 const RENEW_MS = 1000;

@@ -1,9 +1,9 @@
 import { join } from 'node:path';
-import { toCanonicalBytes } from '../../core/canonical.ts';
-import type { Signer } from '../../core/ports.ts';
-import { Checkpoint } from '../../core/verify/checkpoint.ts';
-import { sha256 } from '../../io/crypto/digest.ts';
-import { verifySignature } from '../../io/crypto/signatures.ts';
+import { toCanonicalBytes } from '#core/canonical.ts';
+import type { Signer } from '#core/ports.ts';
+import { Checkpoint } from '#core/verify/checkpoint.ts';
+import { sha256 } from '#io/crypto/digest.ts';
+import { verifySignature } from '#io/crypto/signatures.ts';
 import { createJsonStore, type ValueStore } from './json-store.ts';
 
 interface Signed {

@@ -1,13 +1,13 @@
 import { copyFile, stat } from 'node:fs/promises';
 import * as z from 'zod';
-import { toCanonicalBytes } from '../../core/canonical.ts';
-import { getErrorMessage } from '../../core/errors.ts';
-import { CopyCheckpoint } from '../../core/members/copy-checkpoint.ts';
-import { tryParseJson } from '../../core/parsing/json.ts';
-import { sha256 } from '../../io/crypto/digest.ts';
-import { ignoreMissingFile } from '../../io/system/file-errors.ts';
-import { writeFileAtomically } from '../../io/system/replace-file.ts';
-import { readTextFile } from '../../io/system/text-file.ts';
+import { toCanonicalBytes } from '#core/canonical.ts';
+import { getErrorMessage } from '#core/errors.ts';
+import { CopyCheckpoint } from '#core/members/copy-checkpoint.ts';
+import { tryParseJson } from '#core/parsing/json.ts';
+import { sha256 } from '#io/crypto/digest.ts';
+import { ignoreMissingFile } from '#io/system/file-errors.ts';
+import { writeFileAtomically } from '#io/system/replace-file.ts';
+import { readTextFile } from '#io/system/text-file.ts';
 
 /** A member has no signing key. The digest detects damage, and only the file's location prevents forgery. */
 const StoredCheckpoint = z.object({ checkpoint: CopyCheckpoint, sha256: z.string() });

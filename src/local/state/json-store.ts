@@ -1,8 +1,8 @@
 import { mkdir, readFile, rm } from 'node:fs/promises';
 import { dirname } from 'node:path';
-import { describeJsonError, tryParseJson } from '../../core/parsing/json.ts';
-import { ignoreMissingFile } from '../../io/system/file-errors.ts';
-import { writeFileAtomically } from '../../io/system/replace-file.ts';
+import { describeJsonError, tryParseJson } from '#core/parsing/json.ts';
+import { ignoreMissingFile } from '#io/system/file-errors.ts';
+import { writeFileAtomically } from '#io/system/replace-file.ts';
 import { matchOwnerOfParent } from './state-folder.ts';
 
 /** A value that persists from one process to the next. */

@@ -1,8 +1,8 @@
 import { appendFileSync, mkdirSync } from 'node:fs';
 import { open, readdir, rm, stat } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { sha256 } from '../../io/crypto/digest.ts';
-import { ignoreMissingFile } from '../../io/system/file-errors.ts';
+import { sha256 } from '#io/crypto/digest.ts';
+import { ignoreMissingFile } from '#io/system/file-errors.ts';
 
 export const PROGRESS_SUFFIX = '.progress';
 

@@ -2,13 +2,13 @@ import { constants } from 'node:fs';
 import { type FileHandle, open, realpath, rename, unlink } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
-import { toCanonicalBytes } from '../../core/canonical.ts';
-import { defineError, getErrorCode, getErrorMessage, LedgerholdError } from '../../core/errors.ts';
-import { assertStorable, type SizeLimit } from '../../core/parsing/stored-limits.ts';
-import { Seen } from '../../core/verify/seen.ts';
-import { ignoreMissingFile } from '../../io/system/file-errors.ts';
-import { syncFolder } from '../../io/system/replace-file.ts';
-import { NotADocument, parseCanonicalDocument } from '../../vault/logs/documents.ts';
+import { toCanonicalBytes } from '#core/canonical.ts';
+import { defineError, getErrorCode, getErrorMessage, LedgerholdError } from '#core/errors.ts';
+import { assertStorable, type SizeLimit } from '#core/parsing/stored-limits.ts';
+import { Seen } from '#core/verify/seen.ts';
+import { ignoreMissingFile } from '#io/system/file-errors.ts';
+import { syncFolder } from '#io/system/replace-file.ts';
+import { NotADocument, parseCanonicalDocument } from '#vault/logs/documents.ts';
 
 /** The file with the state of the last verification cannot be read. Nothing was changed. */
 export const SeenUnreadable = defineError('SeenUnreadable', 'usage');

@@ -1,8 +1,8 @@
 import { accessSync, constants, existsSync, realpathSync, statSync } from 'node:fs';
 import { type FileHandle, lchown, mkdir, stat } from 'node:fs/promises';
 import { dirname, isAbsolute, join } from 'node:path';
-import { defineError, getErrorCode, getErrorMessage } from '../../core/errors.ts';
-import { sha256 } from '../../io/crypto/digest.ts';
+import { defineError, getErrorCode, getErrorMessage } from '#core/errors.ts';
+import { sha256 } from '#io/crypto/digest.ts';
 
 /** Where the shipped systemd unit keeps its state. Other processes look there too, to see what the service has stopped. */
 const SERVICE_STATE_DIRECTORY = '/var/lib/ledgerhold';

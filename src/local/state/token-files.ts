@@ -1,7 +1,7 @@
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import type { TokenStore } from '../../io/http/token-cache.ts';
-import { writeFileAtomically } from '../../io/system/replace-file.ts';
+import type { TokenStore } from '#io/http/token-cache.ts';
+import { writeFileAtomically } from '#io/system/replace-file.ts';
 import { matchOwnerOfParent, writeInStateFolder } from './state-folder.ts';
 
 /** Keeps each client's encrypted token in a file of the state folder, which only its owner can read. */

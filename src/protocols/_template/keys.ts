@@ -1,8 +1,8 @@
 import * as z from 'zod';
-import { toInstant } from '../../core/names.ts';
-import { tryParseJson } from '../../core/parsing/json.ts';
-import type { Reading } from '../../core/sets/positions.ts';
-import { CaptureFailed } from '../../core/sets/receipts.ts';
+import { toInstant } from '#core/names.ts';
+import { tryParseJson } from '#core/parsing/json.ts';
+import type { Reading } from '#core/sets/positions.ts';
+import { CaptureFailed } from '#core/sets/receipts.ts';
 import type { Fetched, FetchPorts } from '../contracts/fetched.ts';
 import type { TemplateNode } from './schema.ts';
 

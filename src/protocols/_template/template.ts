@@ -1,5 +1,5 @@
-import type { Facts } from '../../core/sets/facts.ts';
-import type { Counter } from '../../core/sets/positions.ts';
+import type { Facts } from '#core/sets/facts.ts';
+import type { Counter } from '#core/sets/positions.ts';
 import type { Protocol } from '../protocol.ts';
 import { convertPositionErrorsToResult, requireInteger, requireSingleRow, WrongDatabase } from '../shared/tables.ts';
 import { KEYS_CONTENT, parseKeyOwnerReading } from './keys.ts';

@@ -1,8 +1,8 @@
 import type { z } from 'zod';
-import { toInstant } from '../../core/names.ts';
-import { isObject } from '../../core/parsing/json.ts';
-import type { Captured } from '../../core/sets/receipts.ts';
-import { mapConcurrent } from '../../io/async/map-concurrent.ts';
+import { toInstant } from '#core/names.ts';
+import { isObject } from '#core/parsing/json.ts';
+import type { Captured } from '#core/sets/receipts.ts';
+import { mapConcurrent } from '#io/async/map-concurrent.ts';
 import type { FetchPorts } from '../contracts/fetched.ts';
 import {
   type Party,

@@ -1,4 +1,4 @@
-import { toOkFinding, toWarnFinding } from '../../core/checks/results.ts';
+import { toOkFinding, toWarnFinding } from '#core/checks/results.ts';
 import type { NodeCheck } from '../contracts/ledger.ts';
 import { createLedgerApi } from './ledger-api.ts';
 import { IdentityProviders, ParticipantId, Users } from './responses.ts';

@@ -1,4 +1,4 @@
-import { serializeCanonicalJson } from '../../core/canonical.ts';
+import { serializeCanonicalJson } from '#core/canonical.ts';
 import type { IdentityProvider, Party, Right, Synchronizer, UsersDocument } from './document.ts';
 
 type UserRights = UsersDocument['users'][number];

@@ -1,7 +1,7 @@
 import * as z from 'zod';
-import { Instant } from '../../core/names.ts';
-import { tryParseJson } from '../../core/parsing/json.ts';
-import type { Reading } from '../../core/sets/positions.ts';
+import { Instant } from '#core/names.ts';
+import { tryParseJson } from '#core/parsing/json.ts';
+import type { Reading } from '#core/sets/positions.ts';
 import { readUnlessDamaged } from '../shared/readings.ts';
 import { UsersDamaged } from './errors.ts';
 

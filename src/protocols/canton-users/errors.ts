@@ -1,4 +1,4 @@
-import { defineError } from '../../core/errors.ts';
+import { defineError } from '#core/errors.ts';
 
 export const LedgerApiRefused = defineError('LedgerApiRefused', 'usage', (where: string, status: number) => [
   `${where} answers ${status}: ${status === 401 ? 'the login is missing or not accepted' : 'this user may not do that'}`,

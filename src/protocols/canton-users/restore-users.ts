@@ -1,4 +1,4 @@
-import { mapConcurrent } from '../../io/async/map-concurrent.ts';
+import { mapConcurrent } from '#io/async/map-concurrent.ts';
 import { fetchUsersDocument } from './capture.ts';
 import {
   describeAddedOrChangedResources,

@@ -1,5 +1,5 @@
-import type { KeyChange } from '../../core/rotation/key-log.ts';
-import { sha256 } from '../../io/crypto/digest.ts';
+import type { KeyChange } from '#core/rotation/key-log.ts';
+import { sha256 } from '#io/crypto/digest.ts';
 import { listNestedFields } from './protobuf.ts';
 
 // Reads the keys of an `OwnerToKeyMapping`. Source: `topology.proto` and `crypto.proto` of Canton's protocol v30.

@@ -1,5 +1,5 @@
-import type { FactQuery, Facts } from '../../core/sets/facts.ts';
-import type { Counter } from '../../core/sets/positions.ts';
+import type { FactQuery, Facts } from '#core/sets/facts.ts';
+import type { Counter } from '#core/sets/positions.ts';
 import { hasTable } from '../shared/tables.ts';
 import { appReader, type RoleReader } from './roles.ts';
 

@@ -1,5 +1,5 @@
-import type { FactQuery } from '../../core/sets/facts.ts';
-import type { Invariant } from '../../core/sets/positions.ts';
+import type { FactQuery } from '#core/sets/facts.ts';
+import type { Invariant } from '#core/sets/positions.ts';
 import type { Protocol } from '../protocol.ts';
 import { VOLUME_CONTENTS } from '../schema/volumes.ts';
 import { anyAppReader, PQS_QUERY } from './apps.ts';

@@ -1,13 +1,8 @@
-import { LedgerholdError } from '../../core/errors.ts';
-import {
-  COMMITTING_ROLE,
-  type Commitments,
-  type Counterparty,
-  toUnreadCommitments,
-} from '../../core/sets/commitments.ts';
-import { createFactsQuerier } from '../../io/postgres/sessions/query-facts.ts';
-import { quoteLiteral } from '../../io/postgres/sessions/session.ts';
-import type { Session, SqlRow } from '../../io/postgres/sessions/session-port.ts';
+import { LedgerholdError } from '#core/errors.ts';
+import { COMMITTING_ROLE, type Commitments, type Counterparty, toUnreadCommitments } from '#core/sets/commitments.ts';
+import { createFactsQuerier } from '#io/postgres/sessions/query-facts.ts';
+import { quoteLiteral } from '#io/postgres/sessions/session.ts';
+import type { Session, SqlRow } from '#io/postgres/sessions/session-port.ts';
 import { NODE_TABLE } from './positions.ts';
 import { findUnmadeChecks, isCanton37OrLater, readSchema, SCHEMA_QUERIES } from './schema.ts';
 import { COMMITMENTS_CHECK } from './schema-reads.ts';

@@ -1,9 +1,9 @@
 import * as z from 'zod';
-import type { Ingestion, PruningSchedule } from '../../core/aws/probe.ts';
-import { tryParseJson } from '../../core/parsing/json.ts';
-import type { QueryFacts } from '../../core/ports.ts';
-import type { FactQuery, Facts } from '../../core/sets/facts.ts';
-import type { Reading } from '../../core/sets/positions.ts';
+import type { Ingestion, PruningSchedule } from '#core/aws/probe.ts';
+import { tryParseJson } from '#core/parsing/json.ts';
+import type { QueryFacts } from '#core/ports.ts';
+import type { FactQuery, Facts } from '#core/sets/facts.ts';
+import type { Reading } from '#core/sets/positions.ts';
 import { getRowsOfAllSchemas } from '../shared/tables.ts';
 import { OFFSETS_QUERY, readNewestMigrationId } from './positions.ts';
 import { readUnlessPositionUnclear } from './relations.ts';

@@ -1,4 +1,4 @@
-import type { QueryFacts } from '../../core/ports.ts';
+import type { QueryFacts } from '#core/ports.ts';
 import { getRowsOfAllSchemas } from '../shared/tables.ts';
 import { OFFSETS_QUERY, readNewestMigrationId } from './positions.ts';
 import { readUnlessPositionUnclear } from './relations.ts';

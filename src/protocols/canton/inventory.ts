@@ -1,9 +1,9 @@
-import { ignoreError } from '../../core/errors.ts';
-import type { QueryFacts } from '../../core/ports.ts';
-import { buildInventoryNotes, type CantonInventory } from '../../core/rotation/inventory.ts';
-import type { KeyChange } from '../../core/rotation/key-log.ts';
-import { buildKeyNotes, type NodeKeys } from '../../core/rotation/node-keys.ts';
-import type { FactQuery, Facts } from '../../core/sets/facts.ts';
+import { ignoreError } from '#core/errors.ts';
+import type { QueryFacts } from '#core/ports.ts';
+import { buildInventoryNotes, type CantonInventory } from '#core/rotation/inventory.ts';
+import type { KeyChange } from '#core/rotation/key-log.ts';
+import { buildKeyNotes, type NodeKeys } from '#core/rotation/node-keys.ts';
+import type { FactQuery, Facts } from '#core/sets/facts.ts';
 import { PositionUnclear, requireInteger, requireSingleRow, requireTableRows, requireText } from '../shared/tables.ts';
 import { buildKeyLog } from './announced-keys.ts';
 import { queryInstallationNotes } from './installation.ts';

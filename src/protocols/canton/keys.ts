@@ -1,5 +1,5 @@
-import type { NodeKeys } from '../../core/rotation/node-keys.ts';
-import type { FactQuery, Facts } from '../../core/sets/facts.ts';
+import type { NodeKeys } from '#core/rotation/node-keys.ts';
+import type { FactQuery, Facts } from '#core/sets/facts.ts';
 import { hasTable, requireTableRows, requireText } from '../shared/tables.ts';
 
 const PRIVATE = 'common_crypto_private_keys';

@@ -1,5 +1,5 @@
 import * as z from 'zod';
-import { type ListedDatabase, parseRestoreMark } from '../../core/restore/state.ts';
+import { type ListedDatabase, parseRestoreMark } from '#core/restore/state.ts';
 
 export const IgnoredDatabases = z.object({
   ignoreDatabases: z

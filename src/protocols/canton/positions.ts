@@ -1,5 +1,5 @@
-import type { FactRow, Facts } from '../../core/sets/facts.ts';
-import type { Counter } from '../../core/sets/positions.ts';
+import type { FactRow, Facts } from '#core/sets/facts.ts';
+import type { Counter } from '#core/sets/positions.ts';
 import {
   getRowsOfAllSchemas,
   PositionUnclear,

@@ -1,7 +1,7 @@
-import type { QueryFacts } from '../../core/ports.ts';
-import type { FactQuery, Facts } from '../../core/sets/facts.ts';
-import { NEVER_PRUNED, type StoredNotes, UNKNOWN_BOUND } from '../../core/sets/notes.ts';
-import { PRUNING_FACT } from '../../core/sets/pruning-windows.ts';
+import type { QueryFacts } from '#core/ports.ts';
+import type { FactQuery, Facts } from '#core/sets/facts.ts';
+import { NEVER_PRUNED, type StoredNotes, UNKNOWN_BOUND } from '#core/sets/notes.ts';
+import { PRUNING_FACT } from '#core/sets/pruning-windows.ts';
 import { hasRows, hasTable, requireInteger, requireTableRows } from '../shared/tables.ts';
 import { canton } from './canton.ts';
 import { SCHEDULE_TABLE } from './ingestion.ts';

@@ -1,4 +1,4 @@
-import type { FactQuery, Facts } from '../../core/sets/facts.ts';
+import type { FactQuery, Facts } from '#core/sets/facts.ts';
 import { hasRows, hasTable } from '../shared/tables.ts';
 import { PQS_QUERY } from './apps.ts';
 import { canton } from './canton.ts';

@@ -1,6 +1,6 @@
-import { tryOrUndefined } from '../../core/errors.ts';
-import type { FactQuery, FactRow, Facts } from '../../core/sets/facts.ts';
-import type { Counter, KnownReading } from '../../core/sets/positions.ts';
+import { tryOrUndefined } from '#core/errors.ts';
+import type { FactQuery, FactRow, Facts } from '#core/sets/facts.ts';
+import type { Counter, KnownReading } from '#core/sets/positions.ts';
 import {
   getRowsOfAllSchemas,
   PositionUnclear,

@@ -1,4 +1,4 @@
-import type { FactQuery, Facts } from '../../core/sets/facts.ts';
+import type { FactQuery, Facts } from '#core/sets/facts.ts';
 import { NODE_TABLE } from './positions.ts';
 import { CANTON_3_7, NEWEST_KNOWN, SCHEMA_READS, type SchemaRead } from './schema-reads.ts';
 

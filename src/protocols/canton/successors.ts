@@ -1,4 +1,4 @@
-import type { Facts } from '../../core/sets/facts.ts';
+import type { Facts } from '#core/sets/facts.ts';
 import {
   findOwnGeneration,
   GENERATION_ROLES,
@@ -7,8 +7,8 @@ import {
   listGenerations,
   listLiveGenerations,
   parseGeneration,
-} from '../../core/sets/generations.ts';
-import type { KnownReading, Reader } from '../../core/sets/positions.ts';
+} from '#core/sets/generations.ts';
+import type { KnownReading, Reader } from '#core/sets/positions.ts';
 import { hasRows, requireTableRows } from '../shared/tables.ts';
 import { canton } from './canton.ts';
 import { readUnlessPositionUnclear } from './relations.ts';

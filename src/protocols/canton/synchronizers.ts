@@ -1,6 +1,6 @@
-import type { QueryFacts } from '../../core/ports.ts';
-import type { FactQuery } from '../../core/sets/facts.ts';
-import type { Manifest } from '../../core/sets/manifest.ts';
+import type { QueryFacts } from '#core/ports.ts';
+import type { FactQuery } from '#core/sets/facts.ts';
+import type { Manifest } from '#core/sets/manifest.ts';
 import { readSequencedTimestamps } from './positions.ts';
 import { readUnlessPositionUnclear } from './relations.ts';
 

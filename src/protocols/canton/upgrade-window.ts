@@ -1,5 +1,5 @@
-import type { QueryFacts } from '../../core/ports.ts';
-import { isLaterGeneration, parseGeneration, selectLatestGenerations } from '../../core/sets/generations.ts';
+import type { QueryFacts } from '#core/ports.ts';
+import { isLaterGeneration, parseGeneration, selectLatestGenerations } from '#core/sets/generations.ts';
 import { requireInteger, requireTableRows } from '../shared/tables.ts';
 import { readSequencedTimestamps } from './positions.ts';
 import { readUnlessPositionUnclear } from './relations.ts';

@@ -1,4 +1,4 @@
-import { parseGeneration } from '../../core/sets/generations.ts';
+import { parseGeneration } from '#core/sets/generations.ts';
 
 /** Strips the version and serial, which leaves the id that is stable across upgrades. */
 export const toLogicalSynchronizerId = (physicalId: string): string =>

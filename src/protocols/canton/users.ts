@@ -1,6 +1,6 @@
-import type { DatabaseUsers, UserParty } from '../../core/aws/probe.ts';
-import type { QueryFacts } from '../../core/ports.ts';
-import type { FactRow } from '../../core/sets/facts.ts';
+import type { DatabaseUsers, UserParty } from '#core/aws/probe.ts';
+import type { QueryFacts } from '#core/ports.ts';
+import type { FactRow } from '#core/sets/facts.ts';
 import { getRowsOfAllSchemas } from '../shared/tables.ts';
 import { readUnlessPositionUnclear } from './relations.ts';
 

@@ -1,4 +1,4 @@
-import type { FactRow } from '../../core/sets/facts.ts';
+import type { FactRow } from '#core/sets/facts.ts';
 import type { Wait } from '../protocol.ts';
 import { requireInteger, requireTableRows } from '../shared/tables.ts';
 import { readSequencedTimestamps } from './positions.ts';

@@ -1,4 +1,4 @@
-import type { FenceEvidence, OldNode } from '../../core/restore/takeover.ts';
+import type { FenceEvidence, OldNode } from '#core/restore/takeover.ts';
 import type { SetNode } from '../schema/node-schema.ts';
 import type { NodePorts } from './fetched.ts';
 

@@ -1,11 +1,11 @@
-import type { CaptureSource } from '../../core/aws/capture-sources.ts';
-import type { Probe } from '../../core/aws/probe.ts';
-import type { LedgerholdError } from '../../core/errors.ts';
-import type { LedgerCopy } from '../../core/sets/ledger-copies.ts';
-import type { Artifact, Captured } from '../../core/sets/receipts.ts';
-import type { VolumeFile } from '../../core/sets/volumes.ts';
-import type { Http, HttpSettings } from '../../io/http/http.ts';
-import type { TokenCache } from '../../io/http/token-cache.ts';
+import type { CaptureSource } from '#core/aws/capture-sources.ts';
+import type { Probe } from '#core/aws/probe.ts';
+import type { LedgerholdError } from '#core/errors.ts';
+import type { LedgerCopy } from '#core/sets/ledger-copies.ts';
+import type { Artifact, Captured } from '#core/sets/receipts.ts';
+import type { VolumeFile } from '#core/sets/volumes.ts';
+import type { Http, HttpSettings } from '#io/http/http.ts';
+import type { TokenCache } from '#io/http/token-cache.ts';
 import type { Secret } from '../schema/values.ts';
 import type { Volume } from '../schema/volumes.ts';
 

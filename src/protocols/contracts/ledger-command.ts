@@ -1,8 +1,8 @@
 import type * as z from 'zod';
-import type { DatabaseUsers } from '../../core/aws/probe.ts';
-import type { FactQuery, Facts } from '../../core/sets/facts.ts';
-import type { Manifest } from '../../core/sets/manifest.ts';
-import type { DumpedRow } from '../../io/postgres/dumped-rows.ts';
+import type { DatabaseUsers } from '#core/aws/probe.ts';
+import type { FactQuery, Facts } from '#core/sets/facts.ts';
+import type { Manifest } from '#core/sets/manifest.ts';
+import type { DumpedRow } from '#io/postgres/dumped-rows.ts';
 import type { NodePorts } from './fetched.ts';
 import type { LedgerRecords } from './ledger-records.ts';
 

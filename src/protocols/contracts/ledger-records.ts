@@ -1,5 +1,5 @@
 import type * as z from 'zod';
-import type { Artifact } from '../../core/sets/receipts.ts';
+import type { Artifact } from '#core/sets/receipts.ts';
 
 /**
  * Write-once records that a ledger's own commands store in the vault, apart from the sets. Names are paths relative to

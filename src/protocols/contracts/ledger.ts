@@ -1,9 +1,9 @@
 import type * as z from 'zod';
-import type { FetchedSource } from '../../core/aws/capture-sources.ts';
-import type { CheckFinding } from '../../core/checks/results.ts';
-import { type LedgerCopy } from '../../core/sets/ledger-copies.ts';
-import type { Manifest } from '../../core/sets/manifest.ts';
-import type { Captured } from '../../core/sets/receipts.ts';
+import type { FetchedSource } from '#core/aws/capture-sources.ts';
+import type { CheckFinding } from '#core/checks/results.ts';
+import { type LedgerCopy } from '#core/sets/ledger-copies.ts';
+import type { Manifest } from '#core/sets/manifest.ts';
+import type { Captured } from '#core/sets/receipts.ts';
 import type { Protocol } from '../protocol.ts';
 import type { EthereumNode } from '../schema/chain-node.ts';
 import type { SetNode } from '../schema/node-schema.ts';

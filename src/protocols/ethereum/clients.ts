@@ -1,4 +1,4 @@
-import type { RpcCall, RpcFailure } from '../../io/http/json-rpc.ts';
+import type { RpcCall, RpcFailure } from '#io/http/json-rpc.ts';
 
 export const CLIENTS = ['geth', 'quorum', 'besu'] as const;
 export type Client = (typeof CLIENTS)[number];

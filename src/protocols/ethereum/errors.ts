@@ -1,4 +1,4 @@
-import { defineError, LedgerholdError } from '../../core/errors.ts';
+import { defineError, LedgerholdError } from '#core/errors.ts';
 
 /** The bytes are not canonical RLP, or do not have the expected form. */
 export class RlpInvalid extends LedgerholdError {

@@ -1,6 +1,6 @@
-import type { ValidatorState } from '../../core/chain/validator-state.ts';
-import type { LedgerholdError } from '../../core/errors.ts';
-import { assertStorable, type SizeLimit } from '../../core/parsing/stored-limits.ts';
+import type { ValidatorState } from '#core/chain/validator-state.ts';
+import type { LedgerholdError } from '#core/errors.ts';
+import { assertStorable, type SizeLimit } from '#core/parsing/stored-limits.ts';
 import type { HashRule } from './blocks/hash-rules.ts';
 import type { Keccak } from './blocks/keccak.ts';
 import { MAX_BLOCK_BYTES } from './blocks/splitter.ts';

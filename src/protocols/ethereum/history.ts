@@ -1,5 +1,5 @@
 import { basename } from 'node:path';
-import { formatCount } from '../../core/text/format-count.ts';
+import { formatCount } from '#core/text/format-count.ts';
 import { ChainBroken, describeUncertainHash, HashRuleUnclear } from './errors.ts';
 import type { ChainFileReport, ChainProblem } from './report.ts';
 

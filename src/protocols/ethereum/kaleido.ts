@@ -1,5 +1,5 @@
 import * as z from 'zod';
-import { BlockHash, BlockNumber } from '../../core/chain/chain.ts';
+import { BlockHash, BlockNumber } from '#core/chain/chain.ts';
 
 const Block = z.object({ block: BlockNumber, hash: BlockHash, parent_hash: BlockHash });
 

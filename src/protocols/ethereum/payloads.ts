@@ -1,4 +1,4 @@
-import { ComponentName, NodeName } from '../../core/names.ts';
+import { ComponentName, NodeName } from '#core/names.ts';
 import { type EthereumNode, PAYLOAD_NODE_SUFFIX } from '../schema/chain-node.ts';
 import type { SetNode } from '../schema/node-schema.ts';
 

@@ -1,5 +1,5 @@
 import { type MessagePort, parentPort } from 'node:worker_threads';
-import { serializeError, type WorkerMessage } from '../../io/threads/worker-pool.ts';
+import { serializeError, type WorkerMessage } from '#io/threads/worker-pool.ts';
 import type { RuleChoice } from './blocks/hash-rules.ts';
 import { createKeccak256 } from './blocks/keccak.ts';
 import type { InputFile } from './files/parts.ts';

@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto';
-import { LedgerholdError } from '../../core/errors.ts';
-import { openDecompressed } from '../../io/compression/decompressed-file.ts';
+import { LedgerholdError } from '#core/errors.ts';
+import { openDecompressed } from '#io/compression/decompressed-file.ts';
 import type { RuleChoice } from './blocks/hash-rules.ts';
 import type { Keccak } from './blocks/keccak.ts';
 import { createBlockSplitter } from './blocks/splitter.ts';

@@ -1,11 +1,11 @@
 import { realpath } from 'node:fs/promises';
 import { dirname, join, relative, resolve } from 'node:path';
 import * as z from 'zod';
-import { readOrElse } from '../../core/errors.ts';
-import { toInstant } from '../../core/names.ts';
-import { tryParseJson } from '../../core/parsing/json.ts';
-import { buildCopyNotes, keepIfMissing, type LedgerCopy, parseCopyNotes } from '../../core/sets/ledger-copies.ts';
-import type { Captured } from '../../core/sets/receipts.ts';
+import { readOrElse } from '#core/errors.ts';
+import { toInstant } from '#core/names.ts';
+import { tryParseJson } from '#core/parsing/json.ts';
+import { buildCopyNotes, keepIfMissing, type LedgerCopy, parseCopyNotes } from '#core/sets/ledger-copies.ts';
+import type { Captured } from '#core/sets/receipts.ts';
 import type { LocalFetchPorts } from '../contracts/fetched.ts';
 import { readNodeFiles } from '../shared/node-files.ts';
 import { readChannelBackups } from './channel-backups.ts';

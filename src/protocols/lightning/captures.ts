@@ -1,9 +1,9 @@
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import * as z from 'zod';
-import { toInstant } from '../../core/names.ts';
-import type { Captured } from '../../core/sets/receipts.ts';
-import { getFileErrorCodeOrFallback } from '../../io/system/file-errors.ts';
+import { toInstant } from '#core/names.ts';
+import type { Captured } from '#core/sets/receipts.ts';
+import { getFileErrorCodeOrFallback } from '#io/system/file-errors.ts';
 import type { Fetched, FetchPorts, LocalFetchPorts } from '../contracts/fetched.ts';
 import { captureSettings } from './capture-settings.ts';
 import { HsmSecretOfOtherNode, HsmSecretUnusable, RecoveryUnreadable } from './errors.ts';

@@ -1,7 +1,7 @@
 import * as z from 'zod';
-import type { Manifest } from '../../core/sets/manifest.ts';
-import { formatCount } from '../../core/text/format-count.ts';
-import { sha256 } from '../../io/crypto/digest.ts';
+import type { Manifest } from '#core/sets/manifest.ts';
+import { formatCount } from '#core/text/format-count.ts';
+import { sha256 } from '#io/crypto/digest.ts';
 import { getChannelId, hideRevocationCount } from './channel-record.ts';
 import type { LightningRpc } from './rpc.ts';
 

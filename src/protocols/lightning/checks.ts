@@ -1,10 +1,10 @@
 import { readdir, readFile, stat } from 'node:fs/promises';
 import { join } from 'node:path';
-import { type CheckFinding, toFailFinding, toWarnFinding } from '../../core/checks/results.ts';
-import { formatSetId } from '../../core/names.ts';
-import { REQUIRED_OPTION } from '../../core/replication/lightning-option.ts';
-import { formatBytes } from '../../core/text/format-bytes.ts';
-import { ignoreMissingFile, ignoreMissingOrThrowUnreadable } from '../../io/system/file-errors.ts';
+import { type CheckFinding, toFailFinding, toWarnFinding } from '#core/checks/results.ts';
+import { formatSetId } from '#core/names.ts';
+import { REQUIRED_OPTION } from '#core/replication/lightning-option.ts';
+import { formatBytes } from '#core/text/format-bytes.ts';
+import { ignoreMissingFile, ignoreMissingOrThrowUnreadable } from '#io/system/file-errors.ts';
 import type { NodeCheck } from '../contracts/ledger.ts';
 import { NodeInfo, readOrThrow } from './captures.ts';
 import { describeNewFundings } from './channel-backups.ts';

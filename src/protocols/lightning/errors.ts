@@ -1,4 +1,4 @@
-import { defineError } from '../../core/errors.ts';
+import { defineError } from '#core/errors.ts';
 
 export const LightningSilent = defineError('LightningSilent', 'external', (socket: string, why: string) => [
   `lightningd does not answer at ${socket}: ${why}`,

@@ -1,4 +1,4 @@
-import { warnOfMissingCopies } from '../../core/sets/ledger-copies.ts';
+import { warnOfMissingCopies } from '#core/sets/ledger-copies.ts';
 import type { SetLedger } from '../contracts/ledger.ts';
 import { warnOfUnreadFiles } from '../shared/node-files.ts';
 import { warnOfUnreadSettings } from './capture-settings.ts';

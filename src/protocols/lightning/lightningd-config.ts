@@ -1,9 +1,9 @@
 import { dirname, isAbsolute, join, resolve } from 'node:path';
-import { defineError, getErrorCode, getErrorMessage } from '../../core/errors.ts';
-import { MAX_TEXT_FILE_BYTES } from '../../core/parsing/input-limits.ts';
-import { confinePath } from '../../io/system/confine-path.ts';
-import { FileTooLarge } from '../../io/system/file-errors.ts';
-import { readTextFile } from '../../io/system/text-file.ts';
+import { defineError, getErrorCode, getErrorMessage } from '#core/errors.ts';
+import { MAX_TEXT_FILE_BYTES } from '#core/parsing/input-limits.ts';
+import { confinePath } from '#io/system/confine-path.ts';
+import { FileTooLarge } from '#io/system/file-errors.ts';
+import { readTextFile } from '#io/system/text-file.ts';
 
 /** An option, from a file or the command line. */
 export interface LightningdOption {

@@ -1,6 +1,6 @@
 import { dirname, join, resolve } from 'node:path';
 import * as z from 'zod';
-import type { LedgerCopy } from '../../core/sets/ledger-copies.ts';
+import type { LedgerCopy } from '#core/sets/ledger-copies.ts';
 import type { LightningRpc } from './rpc.ts';
 
 /** An option of the running lightningd. `source` is `default`, `cmdline` or FILE:LINE. A flag has no value. */

@@ -1,4 +1,4 @@
-import type { Reading } from '../../core/sets/positions.ts';
+import type { Reading } from '#core/sets/positions.ts';
 
 /** `Artifact.content` of the stored `emergency.recover`. */
 export const RECOVERY_CONTENT = 'lightning-emergency-recover';

@@ -1,10 +1,10 @@
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import * as z from 'zod';
-import { tryParseJson } from '../../core/parsing/json.ts';
-import type { Manifest } from '../../core/sets/manifest.ts';
-import { sha256 } from '../../io/crypto/digest.ts';
-import { ignoreMissingFile } from '../../io/system/file-errors.ts';
+import { tryParseJson } from '#core/parsing/json.ts';
+import type { Manifest } from '#core/sets/manifest.ts';
+import { sha256 } from '#io/crypto/digest.ts';
+import { ignoreMissingFile } from '#io/system/file-errors.ts';
 import { isPluginRunning } from './options.ts';
 import type { LightningRpc } from './rpc.ts';
 import { SETTINGS_FILE } from './settings.ts';

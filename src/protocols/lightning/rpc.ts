@@ -1,10 +1,10 @@
 import { once } from 'node:events';
 import { createConnection, type Socket } from 'node:net';
 import * as z from 'zod';
-import { defineError } from '../../core/errors.ts';
-import { MAX_NODE_RESPONSE_BYTES } from '../../core/parsing/input-limits.ts';
-import { tryParseJson } from '../../core/parsing/json.ts';
-import { getFileErrorCodeOrFallback } from '../../io/system/file-errors.ts';
+import { defineError } from '#core/errors.ts';
+import { MAX_NODE_RESPONSE_BYTES } from '#core/parsing/input-limits.ts';
+import { tryParseJson } from '#core/parsing/json.ts';
+import { getFileErrorCodeOrFallback } from '#io/system/file-errors.ts';
 import { LightningRefuses, LightningSilent } from './errors.ts';
 import { findSocket, getDefaultSocket, type NodePlace } from './socket.ts';
 

@@ -1,5 +1,5 @@
 import { createECDH, hkdfSync, pbkdf2Sync } from 'node:crypto';
-import type { Reading } from '../../core/sets/positions.ts';
+import type { Reading } from '#core/sets/positions.ts';
 
 /** `Artifact.content` of the stored `hsm_secret`. */
 export const SECRET_CONTENT = 'lightning-hsm-secret';

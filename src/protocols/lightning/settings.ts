@@ -1,6 +1,6 @@
 import * as z from 'zod';
-import { tryParseJson } from '../../core/parsing/json.ts';
-import type { Reading } from '../../core/sets/positions.ts';
+import { tryParseJson } from '#core/parsing/json.ts';
+import type { Reading } from '#core/sets/positions.ts';
 import { NodeFiles } from '../shared/node-files.ts';
 
 /** `Artifact.content` of the stored settings. */

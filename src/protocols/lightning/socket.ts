@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs';
 import { createConnection } from 'node:net';
 import { basename, dirname, isAbsolute, join, resolve } from 'node:path';
-import { getErrorCode, ignoreError } from '../../core/errors.ts';
+import { getErrorCode, ignoreError } from '#core/errors.ts';
 import {
   getLastOptionValue,
   LightningdConfigUnreadable,

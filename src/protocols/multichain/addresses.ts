@@ -1,6 +1,6 @@
 import { createECDH, createHash } from 'node:crypto';
 import { base58 } from '@scure/base';
-import { tryOrUndefined } from '../../core/errors.ts';
+import { tryOrUndefined } from '#core/errors.ts';
 
 /**
  * The chain-specific parameters for encoding addresses and keys, in hexadecimal as `getblockchainparams` returns them.

@@ -1,8 +1,8 @@
 import * as z from 'zod';
-import { readOrElse } from '../../core/errors.ts';
-import { toInstant } from '../../core/names.ts';
-import { buildCopyNotes } from '../../core/sets/ledger-copies.ts';
-import type { Captured } from '../../core/sets/receipts.ts';
+import { readOrElse } from '#core/errors.ts';
+import { toInstant } from '#core/names.ts';
+import { buildCopyNotes } from '#core/sets/ledger-copies.ts';
+import type { Captured } from '#core/sets/receipts.ts';
 import type { FetchPorts, LocalFetchPorts } from '../contracts/fetched.ts';
 import { readNodeFiles } from '../shared/node-files.ts';
 import { readSettledBlock, readTip, selectMiners } from './chain.ts';

@@ -1,8 +1,8 @@
 import * as z from 'zod';
-import type { CheckFinding } from '../../core/checks/results.ts';
-import { formatSetId } from '../../core/names.ts';
-import { formatCount } from '../../core/text/format-count.ts';
-import { isOnMemoryFileSystem } from '../../io/system/memory-file-system.ts';
+import type { CheckFinding } from '#core/checks/results.ts';
+import { formatSetId } from '#core/names.ts';
+import { formatCount } from '#core/text/format-count.ts';
+import { isOnMemoryFileSystem } from '#io/system/memory-file-system.ts';
 import type { NodeCheck } from '../contracts/ledger.ts';
 import { describeDamagedWalletRisk, describeUnencryptedDumpOnDiskRisk } from './health/risks.ts';
 import { countBackedUpAddresses } from './new-addresses.ts';

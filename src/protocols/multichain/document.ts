@@ -1,7 +1,7 @@
 import * as z from 'zod';
-import { tryParseJson } from '../../core/parsing/json.ts';
-import type { Counter, Reading } from '../../core/sets/positions.ts';
-import { sha256 } from '../../io/crypto/digest.ts';
+import { tryParseJson } from '#core/parsing/json.ts';
+import type { Counter, Reading } from '#core/sets/positions.ts';
+import { sha256 } from '#io/crypto/digest.ts';
 import { NodeFiles } from '../shared/node-files.ts';
 import { readUnlessDamaged } from '../shared/readings.ts';
 import { derivePrivateKeyAddress, deriveScriptAddress } from './addresses.ts';

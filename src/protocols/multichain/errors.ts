@@ -1,5 +1,5 @@
-import { defineError } from '../../core/errors.ts';
-import { formatCount } from '../../core/text/format-count.ts';
+import { defineError } from '#core/errors.ts';
+import { formatCount } from '#core/text/format-count.ts';
 
 export const NodeStarting = defineError('NodeStarting', 'external', (node: string, phase: string) => [
   `${node} is still starting: ${phase}`,

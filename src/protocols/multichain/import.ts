@@ -1,4 +1,4 @@
-import { formatCount } from '../../core/text/format-count.ts';
+import { formatCount } from '#core/text/format-count.ts';
 import { ImportIncomplete } from './errors.ts';
 import type { WalletRpc } from './rpc.ts';
 import { type ListedAddress, listWalletAddresses, splitIntoGroups, type Wallet } from './wallet.ts';

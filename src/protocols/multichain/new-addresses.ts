@@ -1,6 +1,6 @@
 import * as z from 'zod';
-import type { Manifest } from '../../core/sets/manifest.ts';
-import { formatCount } from '../../core/text/format-count.ts';
+import type { Manifest } from '#core/sets/manifest.ts';
+import { formatCount } from '#core/text/format-count.ts';
 import type { NodePorts } from '../contracts/fetched.ts';
 import { createWalletRpc } from './rpc.ts';
 import type { MultiChainNode } from './schema.ts';

@@ -1,5 +1,5 @@
 import * as z from 'zod';
-import type { CaptureSource } from '../../core/aws/capture-sources.ts';
+import type { CaptureSource } from '#core/aws/capture-sources.ts';
 import type { LedgerOnAws } from '../contracts/ledger.ts';
 import { captureKeys } from './capture-keys.ts';
 import type { MultiChainNode } from './schema.ts';

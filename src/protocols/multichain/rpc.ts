@@ -1,9 +1,9 @@
 import type * as z from 'zod';
-import { ignoreError } from '../../core/errors.ts';
-import { MAX_NODE_RESPONSE_BYTES } from '../../core/parsing/input-limits.ts';
-import { mapConcurrent } from '../../io/async/map-concurrent.ts';
-import { getPacer } from '../../io/async/pacer.ts';
-import { createJsonRpcClient, type RpcFailure, type RpcOutcome } from '../../io/http/json-rpc.ts';
+import { ignoreError } from '#core/errors.ts';
+import { MAX_NODE_RESPONSE_BYTES } from '#core/parsing/input-limits.ts';
+import { mapConcurrent } from '#io/async/map-concurrent.ts';
+import { getPacer } from '#io/async/pacer.ts';
+import { createJsonRpcClient, type RpcFailure, type RpcOutcome } from '#io/http/json-rpc.ts';
 import type { NodePorts } from '../contracts/fetched.ts';
 import { readNodeFiles } from '../shared/node-files.ts';
 import { systemRetryTiming, withNetworkRetry, withRateLimitWaits } from '../shared/retry.ts';

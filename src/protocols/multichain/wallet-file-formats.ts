@@ -1,4 +1,4 @@
-import type { Counter, Reading } from '../../core/sets/positions.ts';
+import type { Counter, Reading } from '#core/sets/positions.ts';
 import type { ContentReader } from '../protocol.ts';
 import { STATE_READINGS } from './state/reading.ts';
 import { readUsedByteCount } from './state/wallet-dat.ts';

@@ -1,8 +1,8 @@
 import { lstat, mkdtemp, open, readdir, readFile, rm, symlink } from 'node:fs/promises';
 import { join } from 'node:path';
-import { toInstant } from '../../core/names.ts';
-import type { Captured } from '../../core/sets/receipts.ts';
-import { getFileErrorCodeOrFallback } from '../../io/system/file-errors.ts';
+import { toInstant } from '#core/names.ts';
+import type { Captured } from '#core/sets/receipts.ts';
+import { getFileErrorCodeOrFallback } from '#io/system/file-errors.ts';
 import type { Fetched, FetchPorts, NodePorts } from '../contracts/fetched.ts';
 import { WalletCallFailed, WalletDamaged, WalletNotWritten } from './errors.ts';
 import { createWalletRpc } from './rpc.ts';

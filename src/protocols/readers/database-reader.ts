@@ -1,10 +1,10 @@
-import type { DatabaseReader } from '../../core/aws/probe.ts';
-import type { QueryFacts } from '../../core/ports.ts';
-import { type PostgresSource, parseConnection } from '../../io/postgres/connection.ts';
-import { DatabaseUnavailable } from '../../io/postgres/errors.ts';
-import { withDatabaseServer } from '../../io/postgres/servers/database-server.ts';
-import { openSession } from '../../io/postgres/sessions/session.ts';
-import { openSnapshotWithoutNotes } from '../../io/postgres/sessions/snapshot.ts';
+import type { DatabaseReader } from '#core/aws/probe.ts';
+import type { QueryFacts } from '#core/ports.ts';
+import { type PostgresSource, parseConnection } from '#io/postgres/connection.ts';
+import { DatabaseUnavailable } from '#io/postgres/errors.ts';
+import { withDatabaseServer } from '#io/postgres/servers/database-server.ts';
+import { openSession } from '#io/postgres/sessions/session.ts';
+import { openSnapshotWithoutNotes } from '#io/postgres/sessions/snapshot.ts';
 import { queryCommitments } from '../canton/commitments.ts';
 import { queryIngestion } from '../canton/ingestion.ts';
 import { queryInventory, queryInventoryNotes } from '../canton/inventory.ts';

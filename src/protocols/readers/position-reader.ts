@@ -1,6 +1,6 @@
-import type { ReadPositions } from '../../core/ports.ts';
-import { GENERATION_ROLES } from '../../core/sets/generations.ts';
-import { defineCaptureFailure } from '../../core/sets/receipts.ts';
+import type { ReadPositions } from '#core/ports.ts';
+import { GENERATION_ROLES } from '#core/sets/generations.ts';
+import { defineCaptureFailure } from '#core/sets/receipts.ts';
 import type { Protocol } from '../protocol.ts';
 
 /** The database is empty, or has the schema of another role. */

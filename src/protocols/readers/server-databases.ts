@@ -1,10 +1,10 @@
-import type { ServerDatabase } from '../../core/aws/probe.ts';
-import { readOrElse } from '../../core/errors.ts';
-import { type Connection, type PostgresSource, parseConnection } from '../../io/postgres/connection.ts';
-import { withDatabaseServer } from '../../io/postgres/servers/database-server.ts';
-import { beginReadOnlySnapshotTransaction, createLiveFactsQuerier } from '../../io/postgres/sessions/query-facts.ts';
-import { openSession } from '../../io/postgres/sessions/session.ts';
-import type { ToolOptions } from '../../io/postgres/tools.ts';
+import type { ServerDatabase } from '#core/aws/probe.ts';
+import { readOrElse } from '#core/errors.ts';
+import { type Connection, type PostgresSource, parseConnection } from '#io/postgres/connection.ts';
+import { withDatabaseServer } from '#io/postgres/servers/database-server.ts';
+import { beginReadOnlySnapshotTransaction, createLiveFactsQuerier } from '#io/postgres/sessions/query-facts.ts';
+import { openSession } from '#io/postgres/sessions/session.ts';
+import type { ToolOptions } from '#io/postgres/tools.ts';
 import { HELM_DATABASE, isProviderDatabase } from '../canton/other-databases.ts';
 import { RECOGNITION_QUERIES, recognizeDatabase } from '../canton/recognize.ts';
 

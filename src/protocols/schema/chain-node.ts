@@ -1,9 +1,9 @@
 import * as z from 'zod';
-import { BLOCKS_PER_FILE, FileCompression } from '../../core/chain/chain.ts';
-import { NodeId } from '../../core/chain/identity.ts';
-import { KeySecretArn } from '../../core/chain/key-secrets.ts';
-import { ComponentName } from '../../core/names.ts';
-import { ClientContainer } from '../../core/restore/client-container.ts';
+import { BLOCKS_PER_FILE, FileCompression } from '#core/chain/chain.ts';
+import { NodeId } from '#core/chain/identity.ts';
+import { KeySecretArn } from '#core/chain/key-secrets.ts';
+import { ComponentName } from '#core/names.ts';
+import { ClientContainer } from '#core/restore/client-container.ts';
 import { Deployment } from './deployment-schema.ts';
 import { common, DumpFrom, Postgres } from './node-fields.ts';
 import { getRpcAddressComparisonKey, rpcNode } from './rpc-node.ts';

@@ -1,6 +1,6 @@
 import * as z from 'zod';
-import { REGION_NAME } from '../../core/aws/partitions.ts';
-import { MAX_BLOCKED_NAME_LENGTH } from '../../core/restore/start-block.ts';
+import { REGION_NAME } from '#core/aws/partitions.ts';
+import { MAX_BLOCKED_NAME_LENGTH } from '#core/restore/start-block.ts';
 import { ProbePlacement } from './node-fields.ts';
 import { defineExactlyOneSchema } from './values.ts';
 

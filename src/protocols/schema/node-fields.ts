@@ -1,8 +1,8 @@
 import * as z from 'zod';
-import { NodeName } from '../../core/names.ts';
-import { MAX_DUMP_JOBS } from '../../core/sets/dump-jobs.ts';
-import { SPREAD_SECONDS } from '../../core/sets/run.ts';
-import { TimeOfDay } from '../../core/time/schedule.ts';
+import { NodeName } from '#core/names.ts';
+import { MAX_DUMP_JOBS } from '#core/sets/dump-jobs.ts';
+import { SPREAD_SECONDS } from '#core/sets/run.ts';
+import { TimeOfDay } from '#core/time/schedule.ts';
 import { Objectives } from './objectives.ts';
 import { BytesPerSecond, DatabasePassword, PostgresUrl, Seconds } from './values.ts';
 import { Volume } from './volumes.ts';

@@ -1,9 +1,9 @@
 import * as z from 'zod';
-import { VerifyTls } from '../../core/aws/dump-task.ts';
-import { ComponentName } from '../../core/names.ts';
-import { MODES } from '../../core/replication/posture.ts';
-import { findCopyName } from '../../core/restore/copy-names.ts';
-import { RdsIdentifier } from '../../core/snapshots/snapshots.ts';
+import { VerifyTls } from '#core/aws/dump-task.ts';
+import { ComponentName } from '#core/names.ts';
+import { MODES } from '#core/replication/posture.ts';
+import { findCopyName } from '#core/restore/copy-names.ts';
+import { RdsIdentifier } from '#core/snapshots/snapshots.ts';
 import type { EthereumNode } from './chain-node.ts';
 import { Deployment } from './deployment-schema.ts';
 import { common, DumpFrom, Postgres, ProbePlacement, Standby } from './node-fields.ts';

@@ -1,4 +1,4 @@
-import { defineRetentionRules, keepsAll, RULES } from '../../core/sets/retention-policy.ts';
+import { defineRetentionRules, keepsAll, RULES } from '#core/sets/retention-policy.ts';
 import { Period } from './values.ts';
 
 const CHOICES = RULES.filter((rule) => rule !== 'history').join(', ');

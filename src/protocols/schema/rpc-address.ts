@@ -1,4 +1,4 @@
-import { defineError } from '../../core/errors.ts';
+import { defineError } from '#core/errors.ts';
 
 /** Credentials for a node: HTTP basic authentication or a bearer token. */
 export type NodeAuth<Value = string> = { readonly user: Value; readonly password: Value } | { readonly bearer: Value };

@@ -1,5 +1,5 @@
 import * as z from 'zod';
-import { normalizeServerUrl } from '../../core/parsing/normalize-url.ts';
+import { normalizeServerUrl } from '#core/parsing/normalize-url.ts';
 import { findHttpUrlProblem } from './rpc-address.ts';
 import { Secret } from './values.ts';
 

@@ -1,7 +1,7 @@
 import * as z from 'zod';
-import { POSTGRES_URL_PARAMETERS, splitPostgresHosts } from '../../core/parsing/normalize-url.ts';
-import { MONTH_SECONDS, YEAR_SECONDS } from '../../core/sets/retention-policy.ts';
-import { isTimeZone } from '../../core/time/calendar.ts';
+import { POSTGRES_URL_PARAMETERS, splitPostgresHosts } from '#core/parsing/normalize-url.ts';
+import { MONTH_SECONDS, YEAR_SECONDS } from '#core/sets/retention-policy.ts';
+import { isTimeZone } from '#core/time/calendar.ts';
 
 /** The type of a value with exactly one key of `Shape`. */
 type OneOf<Shape extends z.ZodRawShape> = {

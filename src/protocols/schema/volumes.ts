@@ -1,8 +1,8 @@
 import * as z from 'zod';
-import { REGION_NAME } from '../../core/aws/partitions.ts';
-import { Reading } from '../../core/sets/positions.ts';
-import { EBS_VOLUME, EbsFile } from '../../core/sets/volumes-ebs.ts';
-import { RestoringClaim, VOLUME_CLAIM } from '../../io/volumes/snapshot.ts';
+import { REGION_NAME } from '#core/aws/partitions.ts';
+import { Reading } from '#core/sets/positions.ts';
+import { EBS_VOLUME, EbsFile } from '#core/sets/volumes-ebs.ts';
+import { RestoringClaim, VOLUME_CLAIM } from '#io/volumes/snapshot.ts';
 import type { ContentReader } from '../protocol.ts';
 import { Seconds } from './values.ts';
 

@@ -1,7 +1,7 @@
-import { NodeUnavailable } from '../../core/chain/chain.ts';
-import { listErrorCodes } from '../../io/async/outages.ts';
-import { isGoneBehindGateway } from '../../io/http/gateway.ts';
-import { HostUnreachable, ProxyRefused, RequestTimedOut } from '../../io/http/http-errors.ts';
+import { NodeUnavailable } from '#core/chain/chain.ts';
+import { listErrorCodes } from '#io/async/outages.ts';
+import { isGoneBehindGateway } from '#io/http/gateway.ts';
+import { HostUnreachable, ProxyRefused, RequestTimedOut } from '#io/http/http-errors.ts';
 
 const FAILURE_CODES = /^(?:429|50[234]|ECONNRESET|EPIPE|RpcUnavailable|Throttling\w*)$/;
 

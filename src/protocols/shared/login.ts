@@ -1,5 +1,5 @@
 import * as z from 'zod';
-import type { Auth } from '../../io/http/oauth.ts';
+import type { Auth } from '#io/http/oauth.ts';
 import type { NodePorts } from '../contracts/fetched.ts';
 import { Secret, ServiceUrl } from '../schema/values.ts';
 

@@ -1,7 +1,7 @@
 import { resolve } from 'node:path';
 import * as z from 'zod';
-import { getFileErrorCodeOrFallback } from '../../io/system/file-errors.ts';
-import { readTextFile } from '../../io/system/text-file.ts';
+import { getFileErrorCodeOrFallback } from '#io/system/file-errors.ts';
+import { readTextFile } from '#io/system/text-file.ts';
 
 /** The texts of a node's config files, by their paths from its folder. */
 export const NodeFiles = z.record(z.string(), z.string());

@@ -1,4 +1,4 @@
-import type { Reading } from '../../core/sets/positions.ts';
+import type { Reading } from '#core/sets/positions.ts';
 
 /** A stored file that `read` refuses with `Damaged` gives the status `unknown`, with the error's message. */
 export function readUnlessDamaged(Damaged: new (...args: never[]) => Error, read: () => Reading): Reading {

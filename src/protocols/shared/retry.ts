@@ -1,14 +1,14 @@
-import type { Pacer } from '../../io/async/pacer.ts';
-import { getPushback } from '../../io/async/pushback.ts';
+import type { Pacer } from '#io/async/pacer.ts';
+import { getPushback } from '#io/async/pushback.ts';
 import {
   createJitteredTiming,
   type RetryPolicy,
   type RetryTiming,
   systemRetryTiming,
   withRetry,
-} from '../../io/async/retry.ts';
-import { HostUnreachable, RequestTimedOut } from '../../io/http/http-errors.ts';
-import { RpcUnavailable } from '../../io/http/json-rpc-errors.ts';
+} from '#io/async/retry.ts';
+import { HostUnreachable, RequestTimedOut } from '#io/http/http-errors.ts';
+import { RpcUnavailable } from '#io/http/json-rpc-errors.ts';
 
 export { type RetryTiming, systemRetryTiming };
 

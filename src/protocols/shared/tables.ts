@@ -1,6 +1,6 @@
-import { defineError } from '../../core/errors.ts';
-import type { FactRow, Facts } from '../../core/sets/facts.ts';
-import type { Reading } from '../../core/sets/positions.ts';
+import { defineError } from '#core/errors.ts';
+import type { FactRow, Facts } from '#core/sets/facts.ts';
+import type { Reading } from '#core/sets/positions.ts';
 
 /** A database query gave an ambiguous result. The reading becomes `unknown`. */
 export const PositionUnclear = defineError('PositionUnclear', 'unknown', (message: string) => [

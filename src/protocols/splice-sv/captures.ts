@@ -1,5 +1,5 @@
-import type { CaptureSource } from '../../core/aws/capture-sources.ts';
-import type { Captured } from '../../core/sets/receipts.ts';
+import type { CaptureSource } from '#core/aws/capture-sources.ts';
+import type { Captured } from '#core/sets/receipts.ts';
 import type { Fetched, FetchPorts } from '../contracts/fetched.ts';
 import { addAppStatus } from '../splice/app-status.ts';
 import { getIdentitiesApiUnlessKeptElsewhere, createIdentitiesComponent as ofValidator } from '../splice/captures.ts';

@@ -1,5 +1,5 @@
-import { toInstant } from '../../core/names.ts';
-import type { Captured } from '../../core/sets/receipts.ts';
+import { toInstant } from '#core/names.ts';
+import type { Captured } from '#core/sets/receipts.ts';
 import type { Fetched, LocalFetchPorts } from '../contracts/fetched.ts';
 import { describeSnapshotCall, formatVolumeLocation, parseVolumeReading } from '../schema/volumes.ts';
 import type { SvNode } from './schema.ts';

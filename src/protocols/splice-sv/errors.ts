@@ -1,4 +1,4 @@
-import { defineError } from '../../core/errors.ts';
+import { defineError } from '#core/errors.ts';
 import { type AudienceHint, addAudienceHint } from '../splice/token-audience.ts';
 
 /** In all errors, `where` is the endpoint's origin and path. Messages never quote the response body. */

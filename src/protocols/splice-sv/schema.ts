@@ -1,5 +1,5 @@
 import type * as z from 'zod';
-import { areKeptInDump } from '../../core/sets/absent-identities.ts';
+import { areKeptInDump } from '#core/sets/absent-identities.ts';
 import { MutedCounterparties } from '../canton/counterparties.ts';
 import { IgnoredDatabases } from '../canton/other-databases.ts';
 import { CantonNode } from '../canton/quiesce.ts';

@@ -1,5 +1,5 @@
-import { ABSENT_CONTENT } from '../../core/sets/absent-identities.ts';
-import type { Invariant } from '../../core/sets/positions.ts';
+import { ABSENT_CONTENT } from '#core/sets/absent-identities.ts';
+import type { Invariant } from '#core/sets/positions.ts';
 import { canton } from '../canton/canton.ts';
 import type { Protocol } from '../protocol.ts';
 import { VOLUME_CONTENTS } from '../schema/volumes.ts';

@@ -1,10 +1,10 @@
 import * as z from 'zod';
-import { LedgerholdError, readOrElse } from '../../core/errors.ts';
-import { tryParseJson } from '../../core/parsing/json.ts';
-import type { Captured } from '../../core/sets/receipts.ts';
-import { describeAnswer } from '../../io/http/gateway.ts';
-import type { Http } from '../../io/http/http.ts';
-import { withRateLimitRetry } from '../../io/http/paced-http.ts';
+import { LedgerholdError, readOrElse } from '#core/errors.ts';
+import { tryParseJson } from '#core/parsing/json.ts';
+import type { Captured } from '#core/sets/receipts.ts';
+import { describeAnswer } from '#io/http/gateway.ts';
+import type { Http } from '#io/http/http.ts';
+import { withRateLimitRetry } from '#io/http/paced-http.ts';
 import type { Calls } from '../contracts/fetched.ts';
 
 /** What a validator app or an SV app reports without credentials. */

@@ -1,5 +1,5 @@
-import type { CaptureSource } from '../../core/aws/capture-sources.ts';
-import type { Captured } from '../../core/sets/receipts.ts';
+import type { CaptureSource } from '#core/aws/capture-sources.ts';
+import type { Captured } from '#core/sets/receipts.ts';
 import type { Calls, Fetched, FetchPorts, NodePorts } from '../contracts/fetched.ts';
 import { type Login, toAuthWithLazySecret } from '../shared/login.ts';
 import { addAppStatus } from './app-status.ts';

@@ -4,10 +4,10 @@ import {
   toOkFinding,
   toSkippedFinding,
   toWarnFinding,
-} from '../../core/checks/results.ts';
-import { formatSetId } from '../../core/names.ts';
-import type { Manifest } from '../../core/sets/manifest.ts';
-import { formatCount } from '../../core/text/format-count.ts';
+} from '#core/checks/results.ts';
+import { formatSetId } from '#core/names.ts';
+import type { Manifest } from '#core/sets/manifest.ts';
+import { formatCount } from '#core/text/format-count.ts';
 import { getBackupSynchronizers } from '../canton/synchronizers.ts';
 import { getSynchronizerSerial, toLogicalSynchronizerId } from '../canton/upgrades.ts';
 import type { NodeCheck } from '../contracts/ledger.ts';

@@ -1,4 +1,4 @@
-import { defineError } from '../../core/errors.ts';
+import { defineError } from '#core/errors.ts';
 import { type AudienceHint, addAudienceHint } from './token-audience.ts';
 
 /** Remedy that says how to allow key downloads, with the Helm and Compose setting names of Splice 0.10. */

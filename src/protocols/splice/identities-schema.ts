@@ -1,7 +1,7 @@
 import * as z from 'zod';
-import { type Digest, toCanonicalBytes } from '../../core/canonical.ts';
-import type { Sha256 } from '../../core/names.ts';
-import { describeJsonError, tryParseJson } from '../../core/parsing/json.ts';
+import { type Digest, toCanonicalBytes } from '#core/canonical.ts';
+import type { Sha256 } from '#core/names.ts';
+import { describeJsonError, tryParseJson } from '#core/parsing/json.ts';
 
 /** Whether a text is canonical Base64. Overwrites the decoded bytes, because they may be a key. */
 export function isBase64(text: string): boolean {

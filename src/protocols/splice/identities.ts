@@ -1,15 +1,15 @@
-import { LedgerholdError } from '../../core/errors.ts';
-import { toInstant } from '../../core/names.ts';
-import { tryParseJson } from '../../core/parsing/json.ts';
-import { AbsentIdentities, toIdentitiesReading } from '../../core/sets/absent-identities.ts';
-import type { Reading } from '../../core/sets/positions.ts';
-import type { Artifact, Captured } from '../../core/sets/receipts.ts';
-import { sha256 } from '../../io/crypto/digest.ts';
-import { attributeToGateway } from '../../io/http/gateway.ts';
-import type { Http, HttpResponse } from '../../io/http/http.ts';
-import { type Auth, createTokenProvider, sendWithToken } from '../../io/http/oauth.ts';
-import { withRateLimitRetry } from '../../io/http/paced-http.ts';
-import type { TokenCache } from '../../io/http/token-cache.ts';
+import { LedgerholdError } from '#core/errors.ts';
+import { toInstant } from '#core/names.ts';
+import { tryParseJson } from '#core/parsing/json.ts';
+import { AbsentIdentities, toIdentitiesReading } from '#core/sets/absent-identities.ts';
+import type { Reading } from '#core/sets/positions.ts';
+import type { Artifact, Captured } from '#core/sets/receipts.ts';
+import { sha256 } from '#io/crypto/digest.ts';
+import { attributeToGateway } from '#io/http/gateway.ts';
+import type { Http, HttpResponse } from '#io/http/http.ts';
+import { type Auth, createTokenProvider, sendWithToken } from '#io/http/oauth.ts';
+import { withRateLimitRetry } from '#io/http/paced-http.ts';
+import type { TokenCache } from '#io/http/token-cache.ts';
 import { readUnlessDamaged } from '../shared/readings.ts';
 import { fetchReadiness } from './app-status.ts';
 import {

@@ -1,4 +1,4 @@
-import { getUnsafeAuthWarning } from '../../io/http/oauth.ts';
+import { getUnsafeAuthWarning } from '#io/http/oauth.ts';
 import type { SetLedger } from '../contracts/ledger.ts';
 import { listReadinessWarnings } from './app-status.ts';
 import { createIdentitiesComponent } from './captures.ts';

@@ -1,8 +1,8 @@
 import * as z from 'zod';
-import { LedgerholdError } from '../../core/errors.ts';
-import { describeAnswer, diagnoseGatewayAnswer } from '../../io/http/gateway.ts';
-import type { Http } from '../../io/http/http.ts';
-import { withRateLimitRetry } from '../../io/http/paced-http.ts';
+import { LedgerholdError } from '#core/errors.ts';
+import { describeAnswer, diagnoseGatewayAnswer } from '#io/http/gateway.ts';
+import type { Http } from '#io/http/http.ts';
+import { withRateLimitRetry } from '#io/http/paced-http.ts';
 
 /**
  * Facts from Scan about the network at the time of a set. If one is missing, its value is `unavailable: ` and the

@@ -1,5 +1,5 @@
 import * as z from 'zod';
-import { IN_DUMP } from '../../core/sets/absent-identities.ts';
+import { IN_DUMP } from '#core/sets/absent-identities.ts';
 import { MutedCounterparties } from '../canton/counterparties.ts';
 import { IgnoredDatabases } from '../canton/other-databases.ts';
 import { defineSetNodeSchema } from '../schema/node-schema.ts';

@@ -1,4 +1,4 @@
-import { ABSENT_CONTENT } from '../../core/sets/absent-identities.ts';
+import { ABSENT_CONTENT } from '#core/sets/absent-identities.ts';
 import { anyAppReader } from '../canton/apps.ts';
 import {
   canton,

@@ -1,7 +1,7 @@
 import * as z from 'zod';
-import { tryParseJson } from '../../core/parsing/json.ts';
-import { escapeInvisible } from '../../core/text/printable.ts';
-import type { Auth } from '../../io/http/oauth.ts';
+import { tryParseJson } from '#core/parsing/json.ts';
+import { escapeInvisible } from '#core/text/printable.ts';
+import type { Auth } from '#io/http/oauth.ts';
 
 /** The message is stored in a receipt, so the token server must not decide its size. */
 const MAX_SHOWN_CHARACTERS = 300;

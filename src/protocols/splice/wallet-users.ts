@@ -1,6 +1,6 @@
-import type { UserParty } from '../../core/aws/probe.ts';
-import type { WalletBinding } from '../../core/restore/notices.ts';
-import { quoteShellArg } from '../../core/text/shell-quote.ts';
+import type { UserParty } from '#core/aws/probe.ts';
+import type { WalletBinding } from '#core/restore/notices.ts';
+import { quoteShellArg } from '#core/text/shell-quote.ts';
 
 /** The validator whose users are bound. */
 export interface WalletHost {

@@ -1,5 +1,5 @@
-import type { Facts } from '../../core/sets/facts.ts';
-import type { Reading } from '../../core/sets/positions.ts';
+import type { Facts } from '#core/sets/facts.ts';
+import type { Reading } from '#core/sets/positions.ts';
 import type { Protocol } from '../protocol.ts';
 import {
   convertPositionErrorsToResult,

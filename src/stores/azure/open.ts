@@ -1,12 +1,12 @@
 import { randomBytes } from 'node:crypto';
 import type * as Identity from '@azure/identity';
 import type * as Sdk from '@azure/storage-blob';
-import { describeCharge } from '../../core/storage/storage-classes.ts';
-import { findTestPartSize } from '../../core/storage/test-part.ts';
-import type { Thaw } from '../../core/storage/thaw.ts';
-import { quoteShellArg } from '../../core/text/shell-quote.ts';
-import { destroyOnAbort } from '../../vault/transfer/range-source.ts';
-import { uploadParts } from '../../vault/transfer/upload-parts.ts';
+import { describeCharge } from '#core/storage/storage-classes.ts';
+import { findTestPartSize } from '#core/storage/test-part.ts';
+import type { Thaw } from '#core/storage/thaw.ts';
+import { quoteShellArg } from '#core/text/shell-quote.ts';
+import { destroyOnAbort } from '#vault/transfer/range-source.ts';
+import { uploadParts } from '#vault/transfer/upload-parts.ts';
 import type { StoreOpener, StoreSources } from '../kind.ts';
 import { createObjectStore, importSdk, type ObjectClient } from '../object-store.ts';
 import { assertStoreAnswered, createRequestSender, withRetriedRequests } from '../requests.ts';

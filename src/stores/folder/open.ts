@@ -1,9 +1,9 @@
-import { createFolderJanitor, createFolderVault } from '../../local/folder/folder-vault.ts';
-import { assertOnlyVaultFiles, FolderTaken } from '../../local/folder/foreign-files.ts';
-import { assertRecordedDiskStillMounted, recordMountPoint } from '../../local/folder/mounted.ts';
-import { assertFileSystemSupportsVault, testLargeFile } from '../../local/folder/probe-disk.ts';
-import { findStateFolders } from '../../local/state/state-folder.ts';
-import { FORMAT_KEY } from '../../vault/layout/layout.ts';
+import { createFolderJanitor, createFolderVault } from '#local/folder/folder-vault.ts';
+import { assertOnlyVaultFiles, FolderTaken } from '#local/folder/foreign-files.ts';
+import { assertRecordedDiskStillMounted, recordMountPoint } from '#local/folder/mounted.ts';
+import { assertFileSystemSupportsVault, testLargeFile } from '#local/folder/probe-disk.ts';
+import { findStateFolders } from '#local/state/state-folder.ts';
+import { FORMAT_KEY } from '#vault/layout/layout.ts';
 import type { StoreOpener, StoreSources } from '../kind.ts';
 import { withResumedReads } from '../resumed-reads.ts';
 

@@ -1,11 +1,6 @@
 import type { Readable } from 'node:stream';
 import type * as Sdk from '@google-cloud/storage';
-import {
-  destroyOnAbort,
-  isWholeObject,
-  type RangeRequest,
-  type RangeResponse,
-} from '../../vault/transfer/range-source.ts';
+import { destroyOnAbort, isWholeObject, type RangeRequest, type RangeResponse } from '#vault/transfer/range-source.ts';
 
 /**
  * Resolves when the headers have arrived. Reading a generation needs no further permission. The SDK's own stream is not

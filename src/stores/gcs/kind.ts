@@ -1,5 +1,5 @@
 import * as z from 'zod';
-import { Secret } from '../../protocols/schema/values.ts';
+import { Secret } from '#protocols/schema/values.ts';
 import { BUCKET_PARAMETERS, formatBucketAddress, parseBucketSettings } from '../address.ts';
 import { BUCKET_FIELDS, type VaultKind } from '../kind.ts';
 

@@ -1,7 +1,7 @@
 import type * as Sdk from '@google-cloud/storage';
-import { describeJsonError } from '../../core/parsing/json.ts';
-import { describeCharge } from '../../core/storage/storage-classes.ts';
-import { VaultUnavailable } from '../../core/vault.ts';
+import { describeJsonError } from '#core/parsing/json.ts';
+import { describeCharge } from '#core/storage/storage-classes.ts';
+import { VaultUnavailable } from '#core/vault.ts';
 import type { StoreOpener, StoreSources } from '../kind.ts';
 import { createObjectStore, importSdk, type ObjectClient } from '../object-store.ts';
 import { assertStoreAnswered, createRequestSender, withRetriedRequests } from '../requests.ts';

@@ -1,6 +1,6 @@
 import { randomBytes } from 'node:crypto';
 import type * as Sdk from '@google-cloud/storage';
-import { uploadParts } from '../../vault/transfer/upload-parts.ts';
+import { uploadParts } from '#vault/transfer/upload-parts.ts';
 import type { Upload } from '../object-store.ts';
 
 /** A chunk stays in memory, to be sent again after a fault. It must be a multiple of 256 KiB. */

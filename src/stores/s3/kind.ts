@@ -1,6 +1,6 @@
 import * as z from 'zod';
-import { getAlgorithm, getKmsKey, ServerSideEncryption } from '../../core/storage/server-side-encryption.ts';
-import { Period, Seconds, Secret } from '../../protocols/schema/values.ts';
+import { getAlgorithm, getKmsKey, ServerSideEncryption } from '#core/storage/server-side-encryption.ts';
+import { Period, Seconds, Secret } from '#protocols/schema/values.ts';
 import { BUCKET_PARAMETERS, formatBucketAddress, parseBucketSettings } from '../address.ts';
 import { AsOf, type VaultKind } from '../kind.ts';
 

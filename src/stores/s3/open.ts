@@ -1,9 +1,9 @@
-import { type BucketAddress, createS3ClientAndVaultOptions } from '../../aws/open.ts';
-import { createS3BucketContext, type S3VaultOptions } from '../../aws/s3/bucket.ts';
-import { findBucketKey } from '../../aws/s3/bucket-key.ts';
-import { createLockClock } from '../../aws/s3/bucket-lock.ts';
-import { testCompatibilityIfNotAws } from '../../aws/s3/compatibility.ts';
-import { withCrc64Fallback } from '../../aws/s3/crc64.ts';
+import { type BucketAddress, createS3ClientAndVaultOptions } from '#aws/open.ts';
+import { createS3BucketContext, type S3VaultOptions } from '#aws/s3/bucket.ts';
+import { findBucketKey } from '#aws/s3/bucket-key.ts';
+import { createLockClock } from '#aws/s3/bucket-lock.ts';
+import { testCompatibilityIfNotAws } from '#aws/s3/compatibility.ts';
+import { withCrc64Fallback } from '#aws/s3/crc64.ts';
 import {
   describeEnvironmentSession,
   describeProfileSession,
@@ -11,18 +11,18 @@ import {
   findEnvironmentSession,
   mayExpireSoon,
   waitForRenewals,
-} from '../../aws/s3/credentials.ts';
-import { createDefaultLocks } from '../../aws/s3/default-locks.ts';
-import { createLockRenewer } from '../../aws/s3/locks.ts';
-import { createObjectLockResolver } from '../../aws/s3/object-lock.ts';
-import { readDateHeader } from '../../aws/s3/server-time.ts';
-import { testPartUpload } from '../../aws/s3/test-upload.ts';
-import { createS3Janitor, createS3Vault } from '../../aws/s3/vault.ts';
-import { createS3Versions } from '../../aws/s3/versions.ts';
-import { normalizeServerUrl } from '../../core/parsing/normalize-url.ts';
-import { toLockPolicy } from '../../core/storage/object-lock.ts';
-import type { Vault } from '../../core/vault.ts';
-import { memoizeSuccesses } from '../../io/async/memoize.ts';
+} from '#aws/s3/credentials.ts';
+import { createDefaultLocks } from '#aws/s3/default-locks.ts';
+import { createLockRenewer } from '#aws/s3/locks.ts';
+import { createObjectLockResolver } from '#aws/s3/object-lock.ts';
+import { readDateHeader } from '#aws/s3/server-time.ts';
+import { testPartUpload } from '#aws/s3/test-upload.ts';
+import { createS3Janitor, createS3Vault } from '#aws/s3/vault.ts';
+import { createS3Versions } from '#aws/s3/versions.ts';
+import { normalizeServerUrl } from '#core/parsing/normalize-url.ts';
+import { toLockPolicy } from '#core/storage/object-lock.ts';
+import type { Vault } from '#core/vault.ts';
+import { memoizeSuccesses } from '#io/async/memoize.ts';
 import type { Store, StoreOpener, StoreSources } from '../kind.ts';
 import type { S3Settings } from './kind.ts';
 

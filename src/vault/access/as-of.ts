@@ -1,6 +1,6 @@
-import { defineError } from '../../core/errors.ts';
-import { NoSuchKey, type ObjectVersion, type Vault, type VaultVersions } from '../../core/vault.ts';
-import { memoizeSuccesses } from '../../io/async/memoize.ts';
+import { defineError } from '#core/errors.ts';
+import { NoSuchKey, type ObjectVersion, type Vault, type VaultVersions } from '#core/vault.ts';
+import { memoizeSuccesses } from '#io/async/memoize.ts';
 import { assertValidKey, assertValidPrefix } from '../layout/keys.ts';
 import { forwardVault } from './forward.ts';
 import { readSmallObject } from './get-small.ts';

@@ -1,8 +1,8 @@
-import { type ColdKey, isDocument } from '../../core/storage/thaw.ts';
-import { ColdObject, isSameVault, type StoredObject, type Vault } from '../../core/vault.ts';
-import { createColdFinding } from '../../core/verify/cold.ts';
-import type { Finding } from '../../core/verify/proof.ts';
-import { mapConcurrent } from '../../io/async/map-concurrent.ts';
+import { type ColdKey, isDocument } from '#core/storage/thaw.ts';
+import { ColdObject, isSameVault, type StoredObject, type Vault } from '#core/vault.ts';
+import { createColdFinding } from '#core/verify/cold.ts';
+import type { Finding } from '#core/verify/proof.ts';
+import { mapConcurrent } from '#io/async/map-concurrent.ts';
 import { getFolder } from '../layout/layout.ts';
 import { parseKey } from '../layout/parse-key.ts';
 import { forwardVault } from './forward.ts';

@@ -1,4 +1,4 @@
-import { DEFAULT_CONCURRENCY, mapAbortable, mapConcurrent } from '../../io/async/map-concurrent.ts';
+import { DEFAULT_CONCURRENCY, mapAbortable, mapConcurrent } from '#io/async/map-concurrent.ts';
 
 /** Bounds the documents in memory. With more, the processor is the limit even if the bucket is 30 ms away. */
 export const NODE_CONCURRENCY = 16;

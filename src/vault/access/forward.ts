@@ -1,4 +1,4 @@
-import type { Vault } from '../../core/vault.ts';
+import type { Vault } from '#core/vault.ts';
 
 /** A plain object that passes every call on to `vault`. Spread it to replace some of them. */
 export const forwardVault = (vault: Vault): Vault => ({

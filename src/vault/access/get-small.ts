@@ -1,5 +1,5 @@
-import { MAX_VAULT_DOCUMENT_BYTES } from '../../core/parsing/input-limits.ts';
-import { NoSuchKey, ObjectTooLarge, type Vault } from '../../core/vault.ts';
+import { MAX_VAULT_DOCUMENT_BYTES } from '#core/parsing/input-limits.ts';
+import { NoSuchKey, ObjectTooLarge, type Vault } from '#core/vault.ts';
 
 /** Implements `Vault.get` with `Vault.read`: buffers a whole object in memory, up to a size limit. */
 export async function readSmallObject(

@@ -1,4 +1,4 @@
-import type { StoredObject, Vault } from '../../core/vault.ts';
+import type { StoredObject, Vault } from '#core/vault.ts';
 import { FORMAT_KEY } from '../layout/layout.ts';
 import { type CachedView, createCachedView } from './cached-view.ts';
 

@@ -1,7 +1,7 @@
-import { ignoreError } from '../../core/errors.ts';
-import { type Vault, VaultUnavailable, type VaultVersions } from '../../core/vault.ts';
-import { mapConcurrent } from '../../io/async/map-concurrent.ts';
-import { memoize } from '../../io/async/memoize.ts';
+import { ignoreError } from '#core/errors.ts';
+import { type Vault, VaultUnavailable, type VaultVersions } from '#core/vault.ts';
+import { mapConcurrent } from '#io/async/map-concurrent.ts';
+import { memoize } from '#io/async/memoize.ts';
 import { parseKeyNumber } from '../layout/layout.ts';
 
 /** Where numbers count down: the newest document, its signature, and those that competing writers have left. */

@@ -1,6 +1,6 @@
 import pLimit from 'p-limit';
-import type { StoredObject, Vault } from '../../core/vault.ts';
-import { listErrorCodes } from '../../io/async/outages.ts';
+import type { StoredObject, Vault } from '#core/vault.ts';
+import { listErrorCodes } from '#io/async/outages.ts';
 import { forwardVault } from './forward.ts';
 
 /** At 30 ms each, these are 4,300 requests a second: below S3's 5,500, and half of macOS's 256 open files. */

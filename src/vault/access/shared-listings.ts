@@ -1,4 +1,4 @@
-import type { StoredObject, Vault } from '../../core/vault.ts';
+import type { StoredObject, Vault } from '#core/vault.ts';
 import { forwardVault } from './forward.ts';
 
 /** A listing that has begun. Each reader gets what it has so far, and then continues it. */

@@ -1,5 +1,5 @@
-import type { KeyHistory, ObjectVersion, Vault, VaultVersions } from '../../core/vault.ts';
-import { computeStreamSha256 } from '../../io/crypto/digest.ts';
+import type { KeyHistory, ObjectVersion, Vault, VaultVersions } from '#core/vault.ts';
+import { computeStreamSha256 } from '#io/crypto/digest.ts';
 import { CONFIGS_PREFIX, getChainManifestsPrefix, getManifestsPrefix } from '../layout/layout.ts';
 
 export const getVersionTime = (version: ObjectVersion | undefined): number => version?.modifiedAt.getTime() || 0;

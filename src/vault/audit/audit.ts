@@ -8,15 +8,15 @@ import {
   joinRanges,
   type Loss,
   listOpenLosses,
-} from '../../core/audit/audit.ts';
-import { createFirstOccurrenceFilter } from '../../core/checks/results.ts';
-import { ignoreViolation } from '../../core/errors.ts';
-import { toInstant } from '../../core/names.ts';
-import { formatUserHolder, HOLD_STATEMENTS_PREFIX } from '../../core/sets/hold.ts';
-import { formatRetention } from '../../core/sets/retention-policy.ts';
-import { DAY_MS } from '../../core/time/day.ts';
-import type { Vault, VaultVersions } from '../../core/vault.ts';
-import { mapConcurrent } from '../../io/async/map-concurrent.ts';
+} from '#core/audit/audit.ts';
+import { createFirstOccurrenceFilter } from '#core/checks/results.ts';
+import { ignoreViolation } from '#core/errors.ts';
+import { toInstant } from '#core/names.ts';
+import { formatUserHolder, HOLD_STATEMENTS_PREFIX } from '#core/sets/hold.ts';
+import { formatRetention } from '#core/sets/retention-policy.ts';
+import { DAY_MS } from '#core/time/day.ts';
+import type { Vault, VaultVersions } from '#core/vault.ts';
+import { mapConcurrent } from '#io/async/map-concurrent.ts';
 import { mapNodes } from '../access/concurrency.ts';
 import { listFolderNames } from '../access/listing.ts';
 import { withRequestLimit } from '../access/request-limit.ts';

@@ -1,12 +1,12 @@
 /** Which backups a vault should have, and the files that they need. */
 
-import { type Audit, hasNumber } from '../../core/audit/audit.ts';
-import type { ChainManifest } from '../../core/chain/chain.ts';
-import { ignoreError, ignoreViolation } from '../../core/errors.ts';
-import { coversSeq } from '../../core/sets/gap.ts';
-import type { Manifest } from '../../core/sets/manifest.ts';
-import { ColdObject, type StoredObject, type Vault } from '../../core/vault.ts';
-import { mapConcurrent } from '../../io/async/map-concurrent.ts';
+import { type Audit, hasNumber } from '#core/audit/audit.ts';
+import type { ChainManifest } from '#core/chain/chain.ts';
+import { ignoreError, ignoreViolation } from '#core/errors.ts';
+import { coversSeq } from '#core/sets/gap.ts';
+import type { Manifest } from '#core/sets/manifest.ts';
+import { ColdObject, type StoredObject, type Vault } from '#core/vault.ts';
+import { mapConcurrent } from '#io/async/map-concurrent.ts';
 import { listCitedObjects } from '../files/cited-objects.ts';
 import { getSignatureKey, getTombstonesPrefix, parseKeyNumber } from '../layout/layout.ts';
 import { type Document, readDocument, UnknownFormat } from '../logs/documents.ts';

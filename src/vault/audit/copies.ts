@@ -1,26 +1,26 @@
 /** Gathers the facts about the backups that have expired in the first vault, and lack files in the second. */
 
-import { hasNumber, type Loss } from '../../core/audit/audit.ts';
-import { assessBackup } from '../../core/decision/condition.ts';
-import type { Backup } from '../../core/decision/facts.ts';
-import { findWantedCopies } from '../../core/decision/losses.ts';
+import { hasNumber, type Loss } from '#core/audit/audit.ts';
+import { assessBackup } from '#core/decision/condition.ts';
+import type { Backup } from '#core/decision/facts.ts';
+import { findWantedCopies } from '#core/decision/losses.ts';
 import {
   type CopyFacts,
   decidePresence,
   type FilesLeft,
   findFilesLeft,
   type PresenceFacts,
-} from '../../core/decision/presence.ts';
-import { ignoreError, ignoreViolation } from '../../core/errors.ts';
-import { getReadAt } from '../../core/evidence/queries.ts';
-import { type Evidence, NO_EVIDENCE } from '../../core/evidence/record.ts';
-import { Instant } from '../../core/names.ts';
-import type { Manifest } from '../../core/sets/manifest.ts';
-import { formatRetention, parseRetention, type RetentionPolicy } from '../../core/sets/retention-policy.ts';
-import { createCalendar } from '../../core/time/calendar.ts';
-import { ColdObject } from '../../core/vault.ts';
-import { mapConcurrent } from '../../io/async/map-concurrent.ts';
-import { memoizeFirstCall } from '../../io/async/memoize.ts';
+} from '#core/decision/presence.ts';
+import { ignoreError, ignoreViolation } from '#core/errors.ts';
+import { getReadAt } from '#core/evidence/queries.ts';
+import { type Evidence, NO_EVIDENCE } from '#core/evidence/record.ts';
+import { Instant } from '#core/names.ts';
+import type { Manifest } from '#core/sets/manifest.ts';
+import { formatRetention, parseRetention, type RetentionPolicy } from '#core/sets/retention-policy.ts';
+import { createCalendar } from '#core/time/calendar.ts';
+import { ColdObject } from '#core/vault.ts';
+import { mapConcurrent } from '#io/async/map-concurrent.ts';
+import { memoizeFirstCall } from '#io/async/memoize.ts';
 import { listRecoveries } from '../history/backups.ts';
 import { isKeyOfKind } from '../layout/parse-key.ts';
 import { describeBackup } from '../retention/describe.ts';

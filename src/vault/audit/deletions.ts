@@ -1,8 +1,8 @@
 /** What was deleted from a second vault since the last audit, even if the copy has put it back. */
 
-import { hasNumber, type Loss } from '../../core/audit/audit.ts';
-import { wasEmptied } from '../../core/decision/losses.ts';
-import { memoizeFirstCall } from '../../io/async/memoize.ts';
+import { hasNumber, type Loss } from '#core/audit/audit.ts';
+import { wasEmptied } from '#core/decision/losses.ts';
+import { memoizeFirstCall } from '#io/async/memoize.ts';
 import { findVersions, getVersionTime } from '../access/versions.ts';
 import { getManifestLog } from '../logs/manifest-log.ts';
 import { listArtifacts } from '../sets/files.ts';

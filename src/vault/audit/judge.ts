@@ -1,9 +1,9 @@
 /** Maps the decision's answers about the faults of a listing to the audit's losses. */
 
-import { hasNumber, type Loss } from '../../core/audit/audit.ts';
-import { decidePresence, type Presence, type PresenceFacts } from '../../core/decision/presence.ts';
-import type { Manifest } from '../../core/sets/manifest.ts';
-import { isColdFinding } from '../../core/verify/cold.ts';
+import { hasNumber, type Loss } from '#core/audit/audit.ts';
+import { decidePresence, type Presence, type PresenceFacts } from '#core/decision/presence.ts';
+import type { Manifest } from '#core/sets/manifest.ts';
+import { isColdFinding } from '#core/verify/cold.ts';
 import { isKeyOfKind } from '../layout/parse-key.ts';
 import { getManifestLog } from '../logs/manifest-log.ts';
 import { type BackupRow, takeInventory } from '../sets/inventory.ts';

@@ -1,8 +1,8 @@
 /** The complete listing of a vault. It keeps only what is expected and what is wrong, however many versions there are. */
 
-import { AUDITS_PREFIX, type AuditProgress, type Loss } from '../../core/audit/audit.ts';
-import { ignoreError } from '../../core/errors.ts';
-import { ColdObject, type KeyHistory } from '../../core/vault.ts';
+import { AUDITS_PREFIX, type AuditProgress, type Loss } from '#core/audit/audit.ts';
+import { ignoreError } from '#core/errors.ts';
+import { ColdObject, type KeyHistory } from '#core/vault.ts';
 import {
   findReplacement,
   getVersionTime,

@@ -1,7 +1,7 @@
 /** The records that Ledgerhold never deletes, and a compact memory of them that needs no versions. */
 
-import { hasNumber, joinRanges, type Loss, type Tally } from '../../core/audit/audit.ts';
-import type { StoredObject } from '../../core/vault.ts';
+import { hasNumber, joinRanges, type Loss, type Tally } from '#core/audit/audit.ts';
+import type { StoredObject } from '#core/vault.ts';
 import { isVaultKey } from '../files/uncited.ts';
 import { isKeyOfKind, parseKey, RUN_KINDS } from '../layout/parse-key.ts';
 

@@ -1,7 +1,7 @@
 import * as z from 'zod';
-import { ignoreViolation } from '../../core/errors.ts';
-import { Instant, NetworkName, Sha256, toInstant } from '../../core/names.ts';
-import type { Vault } from '../../core/vault.ts';
+import { ignoreViolation } from '#core/errors.ts';
+import { Instant, NetworkName, Sha256, toInstant } from '#core/names.ts';
+import type { Vault } from '#core/vault.ts';
 import { filterConcurrent } from '../access/concurrency.ts';
 import { getManifestLog, readSealedManifest } from '../logs/manifest-log.ts';
 import { appendRecord, readLog, toLog } from '../logs/numbered.ts';

@@ -1,6 +1,6 @@
-import type { Audit } from '../../core/audit/audit.ts';
-import { createFirstOccurrenceFilter } from '../../core/checks/results.ts';
-import type { Vault } from '../../core/vault.ts';
+import type { Audit } from '#core/audit/audit.ts';
+import { createFirstOccurrenceFilter } from '#core/checks/results.ts';
+import type { Vault } from '#core/vault.ts';
 import { getManifestLog } from '../logs/manifest-log.ts';
 import { listStoredNodes, parseNodeLog } from './audit.ts';
 import type { NodeLog } from './backups.ts';

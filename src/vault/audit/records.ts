@@ -1,15 +1,8 @@
-import {
-  AUDITS_PREFIX,
-  type Audit,
-  AuditRecord,
-  type AuditRole,
-  hasNumber,
-  joinRanges,
-} from '../../core/audit/audit.ts';
-import { MAX_SEQ, toInstant } from '../../core/names.ts';
-import type { Signer } from '../../core/ports.ts';
-import { getVaultId, type Vault, VaultUnavailable } from '../../core/vault.ts';
-import { mapConcurrent } from '../../io/async/map-concurrent.ts';
+import { AUDITS_PREFIX, type Audit, AuditRecord, type AuditRole, hasNumber, joinRanges } from '#core/audit/audit.ts';
+import { MAX_SEQ, toInstant } from '#core/names.ts';
+import type { Signer } from '#core/ports.ts';
+import { getVaultId, type Vault, VaultUnavailable } from '#core/vault.ts';
+import { mapConcurrent } from '#io/async/map-concurrent.ts';
 import { listKeys, NEWEST_KEYS } from '../access/listing.ts';
 import { getTombstonesPrefix, parseKeyNumber } from '../layout/layout.ts';
 import { parseKey } from '../layout/parse-key.ts';

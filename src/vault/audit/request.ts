@@ -1,6 +1,6 @@
-import type { Audit } from '../../core/audit/audit.ts';
-import type { Clock } from '../../core/ports.ts';
-import type { RetentionPolicy } from '../../core/sets/retention-policy.ts';
+import type { Audit } from '#core/audit/audit.ts';
+import type { Clock } from '#core/ports.ts';
+import type { RetentionPolicy } from '#core/sets/retention-policy.ts';
 import type { Trust } from '../logs/trust.ts';
 import type { AuditPlace } from './records.ts';
 

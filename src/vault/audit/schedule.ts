@@ -1,11 +1,11 @@
 /** When a vault is audited, and what is recorded. */
 
-import { type AuditRecord, isFileLoss, type Loss, listOpenLosses } from '../../core/audit/audit.ts';
-import { LedgerholdError, readOrElse, runBestEffort } from '../../core/errors.ts';
-import type { Result } from '../../core/evidence/record.ts';
-import { toInstant } from '../../core/names.ts';
-import type { Signer } from '../../core/ports.ts';
-import { mapConcurrent } from '../../io/async/map-concurrent.ts';
+import { type AuditRecord, isFileLoss, type Loss, listOpenLosses } from '#core/audit/audit.ts';
+import { LedgerholdError, readOrElse, runBestEffort } from '#core/errors.ts';
+import type { Result } from '#core/evidence/record.ts';
+import { toInstant } from '#core/names.ts';
+import type { Signer } from '#core/ports.ts';
+import { mapConcurrent } from '#io/async/map-concurrent.ts';
 import { findVersions, getVersionTime, hasSameEtag } from '../access/versions.ts';
 import { FORMAT_KEY, getPublicKeyObjectKey } from '../layout/layout.ts';
 import { readVaultFormat } from '../logs/format.ts';

@@ -1,7 +1,7 @@
 /** The expired backups that an audit must look for, although the one before may not have seen them whole. */
 
-import { type Audit, hasNumber } from '../../core/audit/audit.ts';
-import { ignoreViolation } from '../../core/errors.ts';
+import { type Audit, hasNumber } from '#core/audit/audit.ts';
+import { ignoreViolation } from '#core/errors.ts';
 import { readAcceptedLosses } from '../sets/accepted-losses.ts';
 import { readHoldStatements } from '../sets/hold-statements.ts';
 import { listUserHolds } from '../sets/user-holds.ts';

@@ -1,12 +1,5 @@
-import {
-  KeyTaken,
-  NoSuchKey,
-  type Vault,
-  type VaultJanitor,
-  type VaultPorts,
-  VaultUnavailable,
-} from '../../core/vault.ts';
-import { DEFAULT_CONCURRENCY } from '../../io/async/map-concurrent.ts';
+import { KeyTaken, NoSuchKey, type Vault, type VaultJanitor, type VaultPorts, VaultUnavailable } from '#core/vault.ts';
+import { DEFAULT_CONCURRENCY } from '#io/async/map-concurrent.ts';
 import {
   CopiesDiffer,
   type CopyProgress,

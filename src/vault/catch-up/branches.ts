@@ -1,10 +1,10 @@
 import * as z from 'zod';
-import type { ChainManifest } from '../../core/chain/chain.ts';
-import { defineError } from '../../core/errors.ts';
-import type { Manifest } from '../../core/sets/manifest.ts';
-import type { Vault } from '../../core/vault.ts';
-import { mapConcurrent } from '../../io/async/map-concurrent.ts';
-import { matchesKeyFingerprint, verifySignature } from '../../io/crypto/signatures.ts';
+import type { ChainManifest } from '#core/chain/chain.ts';
+import { defineError } from '#core/errors.ts';
+import type { Manifest } from '#core/sets/manifest.ts';
+import type { Vault } from '#core/vault.ts';
+import { mapConcurrent } from '#io/async/map-concurrent.ts';
+import { matchesKeyFingerprint, verifySignature } from '#io/crypto/signatures.ts';
 import { createSeqRange } from '../access/concurrency.ts';
 import { listFolderNames } from '../access/listing.ts';
 import { FORKS_PREFIX, getEndorsementKey, getPublicKeyObjectKey, getSignatureKey } from '../layout/layout.ts';

@@ -1,12 +1,12 @@
 import type * as z from 'zod';
-import { serializeCanonicalJson, toCanonicalBytes } from '../../core/canonical.ts';
-import { formatSetId } from '../../core/names.ts';
-import { Hold } from '../../core/sets/hold.ts';
-import { Manifest } from '../../core/sets/manifest.ts';
-import { findFolder } from '../../core/storage/vault-folders.ts';
-import type { Vault } from '../../core/vault.ts';
-import { mapConcurrent } from '../../io/async/map-concurrent.ts';
-import { sha256 } from '../../io/crypto/digest.ts';
+import { serializeCanonicalJson, toCanonicalBytes } from '#core/canonical.ts';
+import { formatSetId } from '#core/names.ts';
+import { Hold } from '#core/sets/hold.ts';
+import { Manifest } from '#core/sets/manifest.ts';
+import { findFolder } from '#core/storage/vault-folders.ts';
+import type { Vault } from '#core/vault.ts';
+import { mapConcurrent } from '#io/async/map-concurrent.ts';
+import { sha256 } from '#io/crypto/digest.ts';
 import { listFolderNames } from '../access/listing.ts';
 import { hashObject, listCitedObjects } from '../files/cited-objects.ts';
 import {

@@ -1,6 +1,6 @@
-import { type ColdKey, isDocument } from '../../core/storage/thaw.ts';
-import { ColdObject, type Vault } from '../../core/vault.ts';
-import { DEFAULT_CONCURRENCY, mapConcurrent } from '../../io/async/map-concurrent.ts';
+import { type ColdKey, isDocument } from '#core/storage/thaw.ts';
+import { ColdObject, type Vault } from '#core/vault.ts';
+import { DEFAULT_CONCURRENCY, mapConcurrent } from '#io/async/map-concurrent.ts';
 import { type CopyProgress, sumSizes } from '../copies/copy-object.ts';
 import { createTransferLimit } from '../copies/copy-order.ts';
 import { MAX_KEPT_BYTES, MAX_KEPT_OBJECT_BYTES } from '../copies/read-once.ts';

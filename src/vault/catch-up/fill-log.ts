@@ -1,8 +1,8 @@
 import * as z from 'zod';
-import { defineError } from '../../core/errors.ts';
-import { Instant, Sha256 } from '../../core/names.ts';
-import type { Signer } from '../../core/ports.ts';
-import type { Vault } from '../../core/vault.ts';
+import { defineError } from '#core/errors.ts';
+import { Instant, Sha256 } from '#core/names.ts';
+import type { Signer } from '#core/ports.ts';
+import type { Vault } from '#core/vault.ts';
 import { listNumberedKeys } from '../access/listing.ts';
 import { type Document, readIfIntact } from '../logs/documents.ts';
 import { appendRecord, toLog } from '../logs/numbered.ts';

@@ -1,6 +1,6 @@
-import { findFolder } from '../../core/storage/vault-folders.ts';
-import { KeyTaken, NoSuchKey, type StoredObject, type Vault } from '../../core/vault.ts';
-import { mapConcurrent } from '../../io/async/map-concurrent.ts';
+import { findFolder } from '#core/storage/vault-folders.ts';
+import { KeyTaken, NoSuchKey, type StoredObject, type Vault } from '#core/vault.ts';
+import { mapConcurrent } from '#io/async/map-concurrent.ts';
 import { forwardVault } from '../access/forward.ts';
 import { listNamesInFolders } from '../copies/copy-vault.ts';
 import { isKeyOfKind } from '../layout/parse-key.ts';

@@ -1,4 +1,4 @@
-import type { StoredObject, Vault } from '../../core/vault.ts';
+import type { StoredObject, Vault } from '#core/vault.ts';
 import { type CachedView, createCachedView } from '../access/cached-view.ts';
 import { readSmallObject } from '../access/get-small.ts';
 import { findFirstIndex } from '../access/listing.ts';

@@ -1,4 +1,4 @@
-import type { Vault } from '../../core/vault.ts';
+import type { Vault } from '#core/vault.ts';
 import { listFolderNames } from '../access/listing.ts';
 import { type CopyContext, copyObjects } from '../copies/copy-object.ts';
 import { FORMAT_KEY, getRestoresPrefix } from '../layout/layout.ts';

@@ -1,5 +1,5 @@
-import type { Destination } from '../../core/members/delivery.ts';
-import { NoSuchKey, type Vault } from '../../core/vault.ts';
+import type { Destination } from '#core/members/delivery.ts';
+import { NoSuchKey, type Vault } from '#core/vault.ts';
 import { readSmallObject } from '../access/get-small.ts';
 
 /**

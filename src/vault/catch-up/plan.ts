@@ -1,8 +1,8 @@
-import { formatSetId } from '../../core/names.ts';
-import { Tombstone } from '../../core/sets/manifest.ts';
-import type { Vault } from '../../core/vault.ts';
-import { mapConcurrent } from '../../io/async/map-concurrent.ts';
-import type { Protocol } from '../../protocols/protocol.ts';
+import { formatSetId } from '#core/names.ts';
+import { Tombstone } from '#core/sets/manifest.ts';
+import type { Vault } from '#core/vault.ts';
+import { mapConcurrent } from '#io/async/map-concurrent.ts';
+import type { Protocol } from '#protocols/protocol.ts';
 import { forwardVault } from '../access/forward.ts';
 import { listKeys } from '../access/listing.ts';
 import { readGenesisVersionIfWarm } from '../chain/genesis.ts';

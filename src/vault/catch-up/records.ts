@@ -1,7 +1,7 @@
-import { Rollback } from '../../core/sets/rollback.ts';
-import { findFolder, listFolders } from '../../core/storage/vault-folders.ts';
-import type { StoredObject, Vault } from '../../core/vault.ts';
-import { mapConcurrent } from '../../io/async/map-concurrent.ts';
+import { Rollback } from '#core/sets/rollback.ts';
+import { findFolder, listFolders } from '#core/storage/vault-folders.ts';
+import type { StoredObject, Vault } from '#core/vault.ts';
+import { mapConcurrent } from '#io/async/map-concurrent.ts';
 import { filterConcurrent } from '../access/concurrency.ts';
 import { listNamesInFolders } from '../copies/copy-vault.ts';
 import {

@@ -1,7 +1,7 @@
-import { tryOrUndefined } from '../../core/errors.ts';
-import { formatSetId } from '../../core/names.ts';
-import type { ObjectVersion } from '../../core/vault.ts';
-import { mapConcurrent } from '../../io/async/map-concurrent.ts';
+import { tryOrUndefined } from '#core/errors.ts';
+import { formatSetId } from '#core/names.ts';
+import type { ObjectVersion } from '#core/vault.ts';
+import { mapConcurrent } from '#io/async/map-concurrent.ts';
 import { createSeqRange } from '../access/concurrency.ts';
 import { parseKeyNumber } from '../layout/layout.ts';
 import { NotADocument, parseCanonicalDocument } from '../logs/documents.ts';

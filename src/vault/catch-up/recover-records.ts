@@ -1,6 +1,6 @@
-import { findFolder } from '../../core/storage/vault-folders.ts';
-import type { ObjectVersion } from '../../core/vault.ts';
-import { mapConcurrent } from '../../io/async/map-concurrent.ts';
+import { findFolder } from '#core/storage/vault-folders.ts';
+import type { ObjectVersion } from '#core/vault.ts';
+import { mapConcurrent } from '#io/async/map-concurrent.ts';
 import { FORMAT_KEY, isGenesisKey } from '../layout/layout.ts';
 import { isKeyOfKind, parseKey } from '../layout/parse-key.ts';
 import type { Trust } from '../logs/trust.ts';

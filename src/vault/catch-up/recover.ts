@@ -1,10 +1,10 @@
-import { toCanonicalBytes } from '../../core/canonical.ts';
-import { listData } from '../../core/kinds/kinds.ts';
-import { formatSetId } from '../../core/names.ts';
-import type { Manifest } from '../../core/sets/manifest.ts';
-import type { ObjectVersion, Vault } from '../../core/vault.ts';
-import { mapConcurrent } from '../../io/async/map-concurrent.ts';
-import { matchesKeyFingerprint, toCanonicalPem } from '../../io/crypto/signatures.ts';
+import { toCanonicalBytes } from '#core/canonical.ts';
+import { listData } from '#core/kinds/kinds.ts';
+import { formatSetId } from '#core/names.ts';
+import type { Manifest } from '#core/sets/manifest.ts';
+import type { ObjectVersion, Vault } from '#core/vault.ts';
+import { mapConcurrent } from '#io/async/map-concurrent.ts';
+import { matchesKeyFingerprint, toCanonicalPem } from '#io/crypto/signatures.ts';
 import { type CitedObject, listCitedObjects } from '../files/cited-objects.ts';
 import { FORMAT_KEY, getFolder, getPublicKeyObjectKey, getTombstoneKey } from '../layout/layout.ts';
 import { parseKey } from '../layout/parse-key.ts';

@@ -1,5 +1,5 @@
-import { isObject, tryParseJson } from '../../core/parsing/json.ts';
-import { isDocument } from '../../core/storage/thaw.ts';
+import { isObject, tryParseJson } from '#core/parsing/json.ts';
+import { isDocument } from '#core/storage/thaw.ts';
 import {
   ColdObject,
   NoSuchKey,
@@ -7,11 +7,11 @@ import {
   type ObjectVersion,
   type Vault,
   VaultUnavailable,
-} from '../../core/vault.ts';
-import { memoize } from '../../io/async/memoize.ts';
-import { isServerOutage } from '../../io/async/outages.ts';
-import { sha256 } from '../../io/crypto/digest.ts';
-import { verifySignature } from '../../io/crypto/signatures.ts';
+} from '#core/vault.ts';
+import { memoize } from '#io/async/memoize.ts';
+import { isServerOutage } from '#io/async/outages.ts';
+import { sha256 } from '#io/crypto/digest.ts';
+import { verifySignature } from '#io/crypto/signatures.ts';
 import { viewVaultReadOnly } from '../access/as-of.ts';
 import { readSmallObject } from '../access/get-small.ts';
 import { findFirstIndex } from '../access/listing.ts';

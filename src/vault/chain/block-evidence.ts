@@ -1,5 +1,5 @@
-import type { Result } from '../../core/evidence/record.ts';
-import { FILE_CODES, type Finding } from '../../core/verify/proof.ts';
+import type { Result } from '#core/evidence/record.ts';
+import { FILE_CODES, type Finding } from '#core/verify/proof.ts';
 import { getChainPrefix } from '../layout/layout.ts';
 import type { HistoryReport } from './verify-history.ts';
 

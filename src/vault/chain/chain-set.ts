@@ -1,7 +1,7 @@
-import type { ChainManifest } from '../../core/chain/chain.ts';
-import { formatSetId } from '../../core/names.ts';
-import type { Vault } from '../../core/vault.ts';
-import { mapConcurrent } from '../../io/async/map-concurrent.ts';
+import type { ChainManifest } from '#core/chain/chain.ts';
+import { formatSetId } from '#core/names.ts';
+import type { Vault } from '#core/vault.ts';
+import { mapConcurrent } from '#io/async/map-concurrent.ts';
 import { mapLazilyInGrowingBatches } from '../access/concurrency.ts';
 import { HISTORY, readSealedManifestWithSignature } from '../logs/manifest-log.ts';
 import { listVaultSubfolderNames, NoSuchSet } from '../logs/manifests.ts';

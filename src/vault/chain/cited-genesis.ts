@@ -1,11 +1,11 @@
 /** A manifest cites the versions of the genesis that a restore may need, so that the loss of one shows. */
 
-import type { ChainManifest, CitedGenesis } from '../../core/chain/chain.ts';
-import { ignoreError } from '../../core/errors.ts';
-import { ColdObject, type Vault } from '../../core/vault.ts';
-import { createViolation, type Finding } from '../../core/verify/proof.ts';
-import { mapConcurrent } from '../../io/async/map-concurrent.ts';
-import { sha256 } from '../../io/crypto/digest.ts';
+import type { ChainManifest, CitedGenesis } from '#core/chain/chain.ts';
+import { ignoreError } from '#core/errors.ts';
+import { ColdObject, type Vault } from '#core/vault.ts';
+import { createViolation, type Finding } from '#core/verify/proof.ts';
+import { mapConcurrent } from '#io/async/map-concurrent.ts';
+import { sha256 } from '#io/crypto/digest.ts';
 import type { Document } from '../logs/documents.ts';
 import { checkTrustedSignature, resolveTrustedKeys, type Trust } from '../logs/trust.ts';
 import {

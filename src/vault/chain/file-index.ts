@@ -1,12 +1,12 @@
 import * as z from 'zod';
-import { toCanonicalBytes } from '../../core/canonical.ts';
-import { BlockFile, type ChainManifest, ChainRecord } from '../../core/chain/chain.ts';
-import { ignoreError, ignoreViolation } from '../../core/errors.ts';
-import { Sha256 } from '../../core/names.ts';
-import type { Signer } from '../../core/ports.ts';
-import { ColdObject, type Vault } from '../../core/vault.ts';
-import { mapConcurrent } from '../../io/async/map-concurrent.ts';
-import { sha256 } from '../../io/crypto/digest.ts';
+import { toCanonicalBytes } from '#core/canonical.ts';
+import { BlockFile, type ChainManifest, ChainRecord } from '#core/chain/chain.ts';
+import { ignoreError, ignoreViolation } from '#core/errors.ts';
+import { Sha256 } from '#core/names.ts';
+import type { Signer } from '#core/ports.ts';
+import { ColdObject, type Vault } from '#core/vault.ts';
+import { mapConcurrent } from '#io/async/map-concurrent.ts';
+import { sha256 } from '#io/crypto/digest.ts';
 import { getChainFileKey, getLeasesPrefix, getRecordKey } from '../layout/layout.ts';
 import {
   type Document,

@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto';
-import type { ChainRecord, FileCompression } from '../../core/chain/chain.ts';
-import type { Sha256 } from '../../core/names.ts';
-import type { Vault, WrittenObject } from '../../core/vault.ts';
+import type { ChainRecord, FileCompression } from '#core/chain/chain.ts';
+import type { Sha256 } from '#core/names.ts';
+import type { Vault, WrittenObject } from '#core/vault.ts';
 import { getChainFileKey } from '../layout/layout.ts';
 import { ArtifactDamaged } from '../transfer/artifact.ts';
 import { createDecompressor } from '../transfer/compression.ts';

@@ -9,12 +9,12 @@ import {
   FILES_PER_RUN,
   getEndBlock,
   NodeBehind,
-} from '../../core/chain/chain.ts';
-import { describeBacklog, type Observed, type Split } from '../../core/chain/observations.ts';
-import type { Vault } from '../../core/vault.ts';
-import { agreeWithBacklog } from '../../protocols/ethereum/nodes/backlog.ts';
-import type { ChainSource } from '../../protocols/ethereum/nodes/chain-source.ts';
-import { findSplit } from '../../protocols/ethereum/nodes/split.ts';
+} from '#core/chain/chain.ts';
+import { describeBacklog, type Observed, type Split } from '#core/chain/observations.ts';
+import type { Vault } from '#core/vault.ts';
+import { agreeWithBacklog } from '#protocols/ethereum/nodes/backlog.ts';
+import type { ChainSource } from '#protocols/ethereum/nodes/chain-source.ts';
+import { findSplit } from '#protocols/ethereum/nodes/split.ts';
 import type { Document } from '../logs/documents.ts';
 import { readHistory } from './history.ts';
 import { findReplacedFinalBlocks, findStoredBlockHash } from './replaced-blocks.ts';

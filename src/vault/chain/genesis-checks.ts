@@ -1,6 +1,6 @@
-import { GenesisCheck } from '../../core/chain/genesis-check.ts';
-import { ignoreError } from '../../core/errors.ts';
-import { ColdObject, type Vault } from '../../core/vault.ts';
+import { GenesisCheck } from '#core/chain/genesis-check.ts';
+import { ignoreError } from '#core/errors.ts';
+import { ColdObject, type Vault } from '#core/vault.ts';
 import { getGenesisChecksPrefix } from '../layout/layout.ts';
 import { readIfIntact } from '../logs/documents.ts';
 import { findNewestNumber, toLog } from '../logs/numbered.ts';

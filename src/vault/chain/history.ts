@@ -1,6 +1,6 @@
-import { ChainAgreement, type ChainManifest, ChainRecord, HistoryDamaged } from '../../core/chain/chain.ts';
-import type { StoredObject, Vault } from '../../core/vault.ts';
-import { mapConcurrent } from '../../io/async/map-concurrent.ts';
+import { ChainAgreement, type ChainManifest, ChainRecord, HistoryDamaged } from '#core/chain/chain.ts';
+import type { StoredObject, Vault } from '#core/vault.ts';
+import { mapConcurrent } from '#io/async/map-concurrent.ts';
 import { createCachedView } from '../access/cached-view.ts';
 import { type Attempt, getAgreementKey, getChainManifestKey, parseKeyNumber } from '../layout/layout.ts';
 import { type Document, readDocument } from '../logs/documents.ts';

@@ -1,9 +1,9 @@
 /** Stores validators' keys from Secrets Manager as records of a node's files, on AWS and on one machine. */
 
 import { Readable } from 'node:stream';
-import { toCanonicalBytes } from '../../core/canonical.ts';
-import type { ChainAgreement } from '../../core/chain/chain.ts';
-import { type FileContents, formatNodeId, type StoredNodeFile } from '../../core/chain/identity.ts';
+import { toCanonicalBytes } from '#core/canonical.ts';
+import type { ChainAgreement } from '#core/chain/chain.ts';
+import { type FileContents, formatNodeId, type StoredNodeFile } from '#core/chain/identity.ts';
 import {
   BINARY_MARK,
   formatKeySecretProblem,
@@ -11,15 +11,15 @@ import {
   type KeySecretProblem,
   KeySecretProblems,
   type SecretVersion,
-} from '../../core/chain/key-secrets.ts';
-import { LedgerholdError, readOrElse } from '../../core/errors.ts';
-import type { Vault } from '../../core/vault.ts';
-import { mapConcurrent } from '../../io/async/map-concurrent.ts';
-import { sha256 } from '../../io/crypto/digest.ts';
-import { readAllBytes } from '../../io/streams/chunks.ts';
-import type { ChainSource } from '../../protocols/ethereum/nodes/chain-source.ts';
-import { fetchValidatorTest } from '../../protocols/ethereum/nodes/node-id.ts';
-import { findNodeKeys } from '../../protocols/ethereum/nodes/node-key.ts';
+} from '#core/chain/key-secrets.ts';
+import { LedgerholdError, readOrElse } from '#core/errors.ts';
+import type { Vault } from '#core/vault.ts';
+import { mapConcurrent } from '#io/async/map-concurrent.ts';
+import { sha256 } from '#io/crypto/digest.ts';
+import { readAllBytes } from '#io/streams/chunks.ts';
+import type { ChainSource } from '#protocols/ethereum/nodes/chain-source.ts';
+import { fetchValidatorTest } from '#protocols/ethereum/nodes/node-id.ts';
+import { findNodeKeys } from '#protocols/ethereum/nodes/node-key.ts';
 import { resolveTrustedKeys } from '../logs/trust.ts';
 import { openTaskState, type StatePlace, type TaskState } from '../records/task-state.ts';
 import {
@@ -215,7 +215,7 @@ function describeUnmatched(arn: string, id: string | undefined): KeySecretProble
 
 async function encryptValue({ value, isBinary }: SecretVersion, recipients: readonly string[]): Promise<string> {
   // Most chains name no secret, and their backups need not load age.
-  const { encryptToRecipients } = await import('../../io/crypto/age.ts');
+  const { encryptToRecipients } = await import('#io/crypto/age.ts');
   const files: FileContents = { '': Buffer.from(value).toString('base64') };
   if (isBinary === true) files[BINARY_MARK] = '';
   const contents = Buffer.from(JSON.stringify(files));

@@ -1,6 +1,6 @@
-import { HistoryDamaged } from '../../core/chain/chain.ts';
-import type { Vault, WrittenObject } from '../../core/vault.ts';
-import { sha256 } from '../../io/crypto/digest.ts';
+import { HistoryDamaged } from '#core/chain/chain.ts';
+import type { Vault, WrittenObject } from '#core/vault.ts';
+import { sha256 } from '#io/crypto/digest.ts';
 import { isChainKey } from '../files/uncited.ts';
 import { getChainFileKey, getChainPrefix, getRecordKey, getSignatureKey } from '../layout/layout.ts';
 import { HISTORY, readSealedManifest } from '../logs/manifest-log.ts';

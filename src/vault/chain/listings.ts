@@ -1,7 +1,7 @@
-import type { ChainManifest } from '../../core/chain/chain.ts';
-import type { Sha256 } from '../../core/names.ts';
-import type { StoredObject, Vault } from '../../core/vault.ts';
-import { sha256 } from '../../io/crypto/digest.ts';
+import type { ChainManifest } from '#core/chain/chain.ts';
+import type { Sha256 } from '#core/names.ts';
+import type { StoredObject, Vault } from '#core/vault.ts';
+import { sha256 } from '#io/crypto/digest.ts';
 import {
   getChainManifestKey,
   getChainManifestsPrefix,

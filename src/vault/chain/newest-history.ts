@@ -1,6 +1,6 @@
-import { ChainManifest, hasReachedFilesPerRunLimit } from '../../core/chain/chain.ts';
-import { getCatchUpSlot } from '../../core/chain/settings.ts';
-import type { Vault } from '../../core/vault.ts';
+import { ChainManifest, hasReachedFilesPerRunLimit } from '#core/chain/chain.ts';
+import { getCatchUpSlot } from '#core/chain/settings.ts';
+import type { Vault } from '#core/vault.ts';
 import { getChainManifestsPrefix } from '../layout/layout.ts';
 import type { Document } from '../logs/documents.ts';
 import { readLogNewestFirst, toLog } from '../logs/numbered.ts';

@@ -1,10 +1,10 @@
-import { toCanonicalBytes } from '../../core/canonical.ts';
-import { NodeFileAccess } from '../../core/chain/identity.ts';
-import { readOrElse } from '../../core/errors.ts';
-import type { Sha256 } from '../../core/names.ts';
-import type { Vault } from '../../core/vault.ts';
-import { mapConcurrent } from '../../io/async/map-concurrent.ts';
-import { sha256 } from '../../io/crypto/digest.ts';
+import { toCanonicalBytes } from '#core/canonical.ts';
+import { NodeFileAccess } from '#core/chain/identity.ts';
+import { readOrElse } from '#core/errors.ts';
+import type { Sha256 } from '#core/names.ts';
+import type { Vault } from '#core/vault.ts';
+import { mapConcurrent } from '#io/async/map-concurrent.ts';
+import { sha256 } from '#io/crypto/digest.ts';
 import { listKeys } from '../access/listing.ts';
 import { getLedgerRecordKey } from '../layout/layout.ts';
 import { putSigned } from '../logs/documents.ts';

@@ -1,5 +1,5 @@
 import * as z from 'zod';
-import type { Vault } from '../../core/vault.ts';
+import type { Vault } from '#core/vault.ts';
 import { openTaskState, type StatePlace, type TaskState } from '../records/task-state.ts';
 
 const NodeFileProblem = z.strictObject({

@@ -1,4 +1,4 @@
-import { ChainAgreement, type ChainManifest } from '../../core/chain/chain.ts';
+import { ChainAgreement, type ChainManifest } from '#core/chain/chain.ts';
 import {
   ChainObservations,
   getRecoveryPointTime,
@@ -7,9 +7,9 @@ import {
   type Replacement,
   type Split,
   toReplacement,
-} from '../../core/chain/observations.ts';
-import { ignoreError } from '../../core/errors.ts';
-import { ColdObject, type Vault } from '../../core/vault.ts';
+} from '#core/chain/observations.ts';
+import { ignoreError } from '#core/errors.ts';
+import { ColdObject, type Vault } from '#core/vault.ts';
 import { getChainRunsPrefix } from '../layout/layout.ts';
 import { putDocumentIfAbsent, readDocument, readIfCited } from '../logs/documents.ts';
 import { findNewestChainManifest, readChainManifestsNewestFirst } from './newest-history.ts';

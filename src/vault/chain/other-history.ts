@@ -1,9 +1,9 @@
-import type { ChainManifest } from '../../core/chain/chain.ts';
-import { ForeignVault } from '../../core/storage/foreign-vault.ts';
-import type { Vault } from '../../core/vault.ts';
-import { createUnknownFinding, type Finding } from '../../core/verify/proof.ts';
-import type { Seal, SeenLog } from '../../core/verify/seen.ts';
-import { mapConcurrent } from '../../io/async/map-concurrent.ts';
+import type { ChainManifest } from '#core/chain/chain.ts';
+import { ForeignVault } from '#core/storage/foreign-vault.ts';
+import type { Vault } from '#core/vault.ts';
+import { createUnknownFinding, type Finding } from '#core/verify/proof.ts';
+import type { Seal, SeenLog } from '#core/verify/seen.ts';
+import { mapConcurrent } from '#io/async/map-concurrent.ts';
 import { createSeqRange } from '../access/concurrency.ts';
 import type { Document } from '../logs/documents.ts';
 import { findHeadSeq, HISTORY } from '../logs/manifest-log.ts';

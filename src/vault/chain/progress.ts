@@ -1,9 +1,9 @@
-import { ignoreError } from '../../core/errors.ts';
-import type { ChainProgress } from '../../core/members/api.ts';
-import type { Lease } from '../../core/sets/manifest.ts';
-import { isLeaseValid } from '../../core/sets/slot.ts';
-import { toSlot } from '../../core/time/schedule.ts';
-import type { Vault } from '../../core/vault.ts';
+import { ignoreError } from '#core/errors.ts';
+import type { ChainProgress } from '#core/members/api.ts';
+import type { Lease } from '#core/sets/manifest.ts';
+import { isLeaseValid } from '#core/sets/slot.ts';
+import { toSlot } from '#core/time/schedule.ts';
+import type { Vault } from '#core/vault.ts';
 import { getLeasesPrefix, getRecordsPrefix, parseKeyNumber } from '../layout/layout.ts';
 import { NotADocument } from '../logs/documents.ts';
 import { readLease } from '../records/leases.ts';

@@ -1,4 +1,4 @@
-import type { Vault } from '../../core/vault.ts';
+import type { Vault } from '#core/vault.ts';
 import { listGenesisKeys, readGenesisVersionIfWarm } from './genesis.ts';
 
 interface Chain {

@@ -1,10 +1,10 @@
-import { isSameJson } from '../../core/canonical.ts';
-import type { ChainManifest } from '../../core/chain/chain.ts';
-import type { GenesisCheck } from '../../core/chain/genesis-check.ts';
-import { ignoreViolation } from '../../core/errors.ts';
-import { toInstant } from '../../core/names.ts';
-import type { GenesisRules } from '../../protocols/ethereum/genesis/rules.ts';
-import { assessGenesis, toPartialVerdict } from '../../protocols/ethereum/genesis/verdict.ts';
+import { isSameJson } from '#core/canonical.ts';
+import type { ChainManifest } from '#core/chain/chain.ts';
+import type { GenesisCheck } from '#core/chain/genesis-check.ts';
+import { ignoreViolation } from '#core/errors.ts';
+import { toInstant } from '#core/names.ts';
+import type { GenesisRules } from '#protocols/ethereum/genesis/rules.ts';
+import { assessGenesis, toPartialVerdict } from '#protocols/ethereum/genesis/verdict.ts';
 import { getGenesisChecksPrefix } from '../layout/layout.ts';
 import { appendRecord, toLog } from '../logs/numbered.ts';
 import type { SigningPorts } from '../logs/trust.ts';

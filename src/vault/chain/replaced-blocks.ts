@@ -1,19 +1,19 @@
-import { type BlockFile, type BlockRef, type ChainRecord, hasBftBlocks } from '../../core/chain/chain.ts';
-import type { Replaced } from '../../core/chain/observations.ts';
-import { ignoreViolation } from '../../core/errors.ts';
-import type { Vault } from '../../core/vault.ts';
-import { toHex } from '../../protocols/ethereum/blocks/keccak.ts';
+import { type BlockFile, type BlockRef, type ChainRecord, hasBftBlocks } from '#core/chain/chain.ts';
+import type { Replaced } from '#core/chain/observations.ts';
+import { ignoreViolation } from '#core/errors.ts';
+import type { Vault } from '#core/vault.ts';
+import { toHex } from '#protocols/ethereum/blocks/keccak.ts';
 import {
   createEmptyBlockLayout,
   FIELD,
   getFieldEnd,
   getFieldPayloadStart,
   parseBlockOffsetsIntoLayout,
-} from '../../protocols/ethereum/blocks/layout.ts';
-import { splitBlocks } from '../../protocols/ethereum/blocks/split-blocks.ts';
-import { isRaftTimestamp } from '../../protocols/ethereum/blocks/timestamp.ts';
-import { readBlockTimestamp } from '../../protocols/ethereum/nodes/backlog.ts';
-import type { ChainNode } from '../../protocols/ethereum/nodes/chain-node.ts';
+} from '#protocols/ethereum/blocks/layout.ts';
+import { splitBlocks } from '#protocols/ethereum/blocks/split-blocks.ts';
+import { isRaftTimestamp } from '#protocols/ethereum/blocks/timestamp.ts';
+import { readBlockTimestamp } from '#protocols/ethereum/nodes/backlog.ts';
+import type { ChainNode } from '#protocols/ethereum/nodes/chain-node.ts';
 import { openChainFile } from './file.ts';
 
 /** Returns the range of final blocks replaced in these orphaned records. Undefined for an ordinary reorganisation. */

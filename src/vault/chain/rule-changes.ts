@@ -1,10 +1,10 @@
-import { ChainManifest } from '../../core/chain/chain.ts';
-import type { GenesisCheck } from '../../core/chain/genesis-check.ts';
-import type { RuleChange } from '../../core/chain/rule-change.ts';
-import { ignoreError } from '../../core/errors.ts';
-import { tryParseJson } from '../../core/parsing/json.ts';
-import { ColdObject, type Vault } from '../../core/vault.ts';
-import { END_OF_TIME, listChangedRules } from '../../protocols/ethereum/genesis/past-rules.ts';
+import { ChainManifest } from '#core/chain/chain.ts';
+import type { GenesisCheck } from '#core/chain/genesis-check.ts';
+import type { RuleChange } from '#core/chain/rule-change.ts';
+import { ignoreError } from '#core/errors.ts';
+import { tryParseJson } from '#core/parsing/json.ts';
+import { ColdObject, type Vault } from '#core/vault.ts';
+import { END_OF_TIME, listChangedRules } from '#protocols/ethereum/genesis/past-rules.ts';
 import { getChainManifestKey } from '../layout/layout.ts';
 import { readIfIntact } from '../logs/documents.ts';
 import { listGenesisKeys, readGenesisVersionIfWarm, type StoredGenesis } from './genesis.ts';

@@ -1,6 +1,6 @@
-import { type BlockRef, type ChainAgreement, ChainRecord } from '../../core/chain/chain.ts';
-import { StaleFence } from '../../core/sets/slot.ts';
-import type { Vault } from '../../core/vault.ts';
+import { type BlockRef, type ChainAgreement, ChainRecord } from '#core/chain/chain.ts';
+import { StaleFence } from '#core/sets/slot.ts';
+import type { Vault } from '#core/vault.ts';
 import { type Attempt, getRecordsPrefix, parseBlockRange } from '../layout/layout.ts';
 import { type Document, readDocument } from '../logs/documents.ts';
 import { HISTORY, readSealedManifest } from '../logs/manifest-log.ts';

@@ -1,7 +1,7 @@
-import type { ChainManifest } from '../../core/chain/chain.ts';
-import type { Result } from '../../core/evidence/record.ts';
-import type { Vault } from '../../core/vault.ts';
-import type { SealRules } from '../../protocols/ethereum/export-range.ts';
+import type { ChainManifest } from '#core/chain/chain.ts';
+import type { Result } from '#core/evidence/record.ts';
+import type { Vault } from '#core/vault.ts';
+import type { SealRules } from '#protocols/ethereum/export-range.ts';
 import { getChainPrefix } from '../layout/layout.ts';
 import { resolveTrustedKeys, type SigningPorts } from '../logs/trust.ts';
 import { readEvidenceWithKeys, recordResults } from '../records/evidence.ts';

@@ -6,11 +6,11 @@ import {
   getEndBlock,
   HistoryDamaged,
   HistoryMoved,
-} from '../../core/chain/chain.ts';
-import { runBestEffort } from '../../core/errors.ts';
-import { Seq, toInstant } from '../../core/names.ts';
-import type { Vault } from '../../core/vault.ts';
-import { type ChainSource } from '../../protocols/ethereum/nodes/chain-source.ts';
+} from '#core/chain/chain.ts';
+import { runBestEffort } from '#core/errors.ts';
+import { Seq, toInstant } from '#core/names.ts';
+import type { Vault } from '#core/vault.ts';
+import { type ChainSource } from '#protocols/ethereum/nodes/chain-source.ts';
 import { getChainFileKey, getChainManifestKey } from '../layout/layout.ts';
 import { type Document, putSigned } from '../logs/documents.ts';
 import { HISTORY, readSealedManifest } from '../logs/manifest-log.ts';

@@ -1,6 +1,6 @@
-import { type ChainSettings, type CurrentSettings, StoredSettings } from '../../core/chain/settings.ts';
-import { type NetworkName, NodeName, toInstant } from '../../core/names.ts';
-import type { Vault, VaultPorts } from '../../core/vault.ts';
+import { type ChainSettings, type CurrentSettings, StoredSettings } from '#core/chain/settings.ts';
+import { type NetworkName, NodeName, toInstant } from '#core/names.ts';
+import type { Vault, VaultPorts } from '#core/vault.ts';
 import { getSettingsKey, getSettingsPrefix } from '../layout/layout.ts';
 import { type Document, NotADocument, readDocument } from '../logs/documents.ts';
 import { appendToLog, findNewestNumber, readLogNewestFirst, toLog } from '../logs/numbered.ts';

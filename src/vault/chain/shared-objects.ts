@@ -1,8 +1,8 @@
-import type { ChainManifest, ChainRecord } from '../../core/chain/chain.ts';
-import type { DeliverableIndex, DeliverableObject, ManifestUnit } from '../../core/members/verify-receipts.ts';
-import type { Sha256 } from '../../core/names.ts';
-import type { Vault } from '../../core/vault.ts';
-import { sha256 as computeSha256 } from '../../io/crypto/digest.ts';
+import type { ChainManifest, ChainRecord } from '#core/chain/chain.ts';
+import type { DeliverableIndex, DeliverableObject, ManifestUnit } from '#core/members/verify-receipts.ts';
+import type { Sha256 } from '#core/names.ts';
+import type { Vault } from '#core/vault.ts';
+import { sha256 as computeSha256 } from '#io/crypto/digest.ts';
 import { listKeys } from '../access/listing.ts';
 import { FORMAT_KEY, getChainFileKey, getGenesisPrefix, getSignatureKey, isGenesisKey } from '../layout/layout.ts';
 import type { Document } from '../logs/documents.ts';

@@ -1,5 +1,5 @@
-import { type ChainManifest, hasBftBlocks } from '../../core/chain/chain.ts';
-import type { Vault } from '../../core/vault.ts';
+import { type ChainManifest, hasBftBlocks } from '#core/chain/chain.ts';
+import type { Vault } from '#core/vault.ts';
 import { readStoredGenesis } from './genesis.ts';
 import { getCanonicalRecords, readAgreement, readHistory } from './history.ts';
 import { readObservations } from './observations.ts';

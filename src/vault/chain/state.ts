@@ -1,10 +1,10 @@
 import * as z from 'zod';
-import { ChainManifest, type ChainRecord } from '../../core/chain/chain.ts';
-import { ignoreError } from '../../core/errors.ts';
-import { Seq, Sha256 } from '../../core/names.ts';
-import type { Signer } from '../../core/ports.ts';
-import { ColdObject, type Vault } from '../../core/vault.ts';
-import { mapConcurrent } from '../../io/async/map-concurrent.ts';
+import { ChainManifest, type ChainRecord } from '#core/chain/chain.ts';
+import { ignoreError } from '#core/errors.ts';
+import { Seq, Sha256 } from '#core/names.ts';
+import type { Signer } from '#core/ports.ts';
+import { ColdObject, type Vault } from '#core/vault.ts';
+import { mapConcurrent } from '#io/async/map-concurrent.ts';
 import { getChainManifestKey, getLeasesPrefix } from '../layout/layout.ts';
 import { type Document, putSigned, readIfIntact } from '../logs/documents.ts';
 import { HISTORY, readSealedManifest } from '../logs/manifest-log.ts';

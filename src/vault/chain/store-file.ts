@@ -1,15 +1,15 @@
-import { ChainRecord } from '../../core/chain/chain.ts';
-import { ignoreError } from '../../core/errors.ts';
-import { toInstant } from '../../core/names.ts';
-import { KeyTaken, type Vault } from '../../core/vault.ts';
-import { noEncryption } from '../../io/crypto/no-encryption.ts';
-import { createKeccak256 } from '../../protocols/ethereum/blocks/keccak.ts';
+import { ChainRecord } from '#core/chain/chain.ts';
+import { ignoreError } from '#core/errors.ts';
+import { toInstant } from '#core/names.ts';
+import { KeyTaken, type Vault } from '#core/vault.ts';
+import { noEncryption } from '#io/crypto/no-encryption.ts';
+import { createKeccak256 } from '#protocols/ethereum/blocks/keccak.ts';
 import {
   type ExpectedRange,
   type VerifiedRange,
   verifyBlockStream,
   verifyRangeFile,
-} from '../../protocols/ethereum/export-range.ts';
+} from '#protocols/ethereum/export-range.ts';
 import { getChainFileKey } from '../layout/layout.ts';
 import { storeArtifact } from '../transfer/artifact.ts';
 import { openChainFile } from './file.ts';

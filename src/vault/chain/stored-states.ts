@@ -1,6 +1,6 @@
 import { randomBytes } from 'node:crypto';
-import { StoredState } from '../../core/chain/stored-state.ts';
-import type { Vault, VaultJanitor } from '../../core/vault.ts';
+import { StoredState } from '#core/chain/stored-state.ts';
+import type { Vault, VaultJanitor } from '#core/vault.ts';
 import { removeObject } from '../files/remove.ts';
 import { type Document, readIfIntact } from '../logs/documents.ts';
 import { isSignedByTrustedKey, resolveTrustedKeys } from '../logs/trust.ts';

@@ -1,17 +1,17 @@
-import { toCanonicalBytes } from '../../core/canonical.ts';
-import type { BlockRef, ChainRecord } from '../../core/chain/chain.ts';
-import { StoredValidatorState, type ValidatorState } from '../../core/chain/validator-state.ts';
-import { ignoreViolation } from '../../core/errors.ts';
-import type { Vault } from '../../core/vault.ts';
-import { sha256 } from '../../io/crypto/digest.ts';
-import { createKeccak256 } from '../../protocols/ethereum/blocks/keccak.ts';
+import { toCanonicalBytes } from '#core/canonical.ts';
+import type { BlockRef, ChainRecord } from '#core/chain/chain.ts';
+import { StoredValidatorState, type ValidatorState } from '#core/chain/validator-state.ts';
+import { ignoreViolation } from '#core/errors.ts';
+import type { Vault } from '#core/vault.ts';
+import { sha256 } from '#io/crypto/digest.ts';
+import { createKeccak256 } from '#protocols/ethereum/blocks/keccak.ts';
 import {
   type ExpectedRange,
   type SealCheck,
   type SealRules,
   verifyRangeFile,
-} from '../../protocols/ethereum/export-range.ts';
-import { createHeaderObserver, type HeaderObserver } from '../../protocols/ethereum/genesis/observe.ts';
+} from '#protocols/ethereum/export-range.ts';
+import { createHeaderObserver, type HeaderObserver } from '#protocols/ethereum/genesis/observe.ts';
 import { mapLazilyInGrowingBatches } from '../access/concurrency.ts';
 import { getValidatorStateKey } from '../layout/layout.ts';
 import { putDocumentIfAbsent, readIfIntact } from '../logs/documents.ts';

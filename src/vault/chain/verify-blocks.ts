@@ -1,6 +1,6 @@
-import type { ChainRecord } from '../../core/chain/chain.ts';
-import { createViolation, type Finding } from '../../core/verify/proof.ts';
-import type { VerifiedRange } from '../../protocols/ethereum/export-range.ts';
+import type { ChainRecord } from '#core/chain/chain.ts';
+import { createViolation, type Finding } from '#core/verify/proof.ts';
+import type { VerifiedRange } from '#protocols/ethereum/export-range.ts';
 import { getChainFileKey } from '../layout/layout.ts';
 
 /** Compares a record with the blocks in its file. The blocks themselves are verified separately. */

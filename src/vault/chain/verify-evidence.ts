@@ -1,15 +1,15 @@
-import { isSameJson } from '../../core/canonical.ts';
+import { isSameJson } from '#core/canonical.ts';
 import {
   ChainAgreement,
   type ChainManifest,
   type ChainRecord,
   type EndEvidence,
   hasBftBlocks,
-} from '../../core/chain/chain.ts';
-import { formatSetId } from '../../core/names.ts';
-import type { Vault } from '../../core/vault.ts';
-import { isColdFinding } from '../../core/verify/cold.ts';
-import { createNote, createViolation, type Finding } from '../../core/verify/proof.ts';
+} from '#core/chain/chain.ts';
+import { formatSetId } from '#core/names.ts';
+import type { Vault } from '#core/vault.ts';
+import { isColdFinding } from '#core/verify/cold.ts';
+import { createNote, createViolation, type Finding } from '#core/verify/proof.ts';
 import { readDocument } from '../logs/documents.ts';
 import { readOrAddFinding } from '../logs/verify-log.ts';
 

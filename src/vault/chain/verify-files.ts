@@ -1,9 +1,9 @@
-import type { ChainRecord } from '../../core/chain/chain.ts';
-import type { VerifiedBlocks, VerifiedChain } from '../../core/members/copy-checkpoint.ts';
-import type { StoredObject, Vault } from '../../core/vault.ts';
-import { createColdFinding } from '../../core/verify/cold.ts';
-import { createNote, type Finding } from '../../core/verify/proof.ts';
-import { mapConcurrent } from '../../io/async/map-concurrent.ts';
+import type { ChainRecord } from '#core/chain/chain.ts';
+import type { VerifiedBlocks, VerifiedChain } from '#core/members/copy-checkpoint.ts';
+import type { StoredObject, Vault } from '#core/vault.ts';
+import { createColdFinding } from '#core/verify/cold.ts';
+import { createNote, type Finding } from '#core/verify/proof.ts';
+import { mapConcurrent } from '#io/async/map-concurrent.ts';
 import { resolveTier } from '../access/cold.ts';
 import { type BytesOptions, resumeFileCheck, verifySize, verifyStoredSha256 } from '../files/verify-files.ts';
 import { getChainFileKey, getChainPrefix } from '../layout/layout.ts';

@@ -1,6 +1,6 @@
-import { type CheckFinding, toOkFinding, toSkippedFinding, toWarnFinding } from '../../core/checks/results.ts';
-import { formatIsoSeconds } from '../../core/names.ts';
-import { findArchivedNode } from '../../core/sets/archive.ts';
+import { type CheckFinding, toOkFinding, toSkippedFinding, toWarnFinding } from '#core/checks/results.ts';
+import { formatIsoSeconds } from '#core/names.ts';
+import { findArchivedNode } from '#core/sets/archive.ts';
 import {
   COMMITTING_ROLE,
   isLasting,
@@ -8,7 +8,7 @@ import {
   type OpenMismatches,
   parseCommitmentsNote,
   updateMismatches,
-} from '../../core/sets/commitments.ts';
+} from '#core/sets/commitments.ts';
 import { readNotedMismatches, tellsMismatches } from '../sets/commitments.ts';
 import type { VaultCheck } from './inspect.ts';
 

@@ -5,18 +5,18 @@ import {
   judgeRestore,
   KEY_OPENS_NO_DATA,
   limitConfirmation,
-} from '../../core/checks/confirmations.ts';
-import type { Recovery } from '../../core/checks/findings.ts';
-import { type Confirmation } from '../../core/checks/findings.ts';
-import { toRestoreResults } from '../../core/evidence/drill-results.ts';
-import { STALE_SECONDS } from '../../core/evidence/queries.ts';
-import { getKindOfArtifact, listData } from '../../core/kinds/kinds.ts';
-import { formatSetId, parseSetSeq } from '../../core/names.ts';
-import { isAbsentIdentitiesArtifact } from '../../core/sets/absent-identities.ts';
-import { type CopyDrillRecord } from '../../core/sets/drill.ts';
-import { getRecipients } from '../../core/sets/recipients.ts';
-import { isInFuture } from '../../core/time/future.ts';
-import { DAY_SECONDS } from '../../core/time/schedule.ts';
+} from '#core/checks/confirmations.ts';
+import type { Recovery } from '#core/checks/findings.ts';
+import { type Confirmation } from '#core/checks/findings.ts';
+import { toRestoreResults } from '#core/evidence/drill-results.ts';
+import { STALE_SECONDS } from '#core/evidence/queries.ts';
+import { getKindOfArtifact, listData } from '#core/kinds/kinds.ts';
+import { formatSetId, parseSetSeq } from '#core/names.ts';
+import { isAbsentIdentitiesArtifact } from '#core/sets/absent-identities.ts';
+import { type CopyDrillRecord } from '#core/sets/drill.ts';
+import { getRecipients } from '#core/sets/recipients.ts';
+import { isInFuture } from '#core/time/future.ts';
+import { DAY_SECONDS } from '#core/time/schedule.ts';
 import type { StoredEvidence } from '../records/evidence.ts';
 import type { CheckedNode, UsableBackup } from './ports.ts';
 

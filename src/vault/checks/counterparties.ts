@@ -1,6 +1,6 @@
-import type { RestoreEntry } from '../../core/restore/restore-log.ts';
-import { type Commitments, type CounterpartyCounts, countCounterparties } from '../../core/sets/commitments.ts';
-import type { Vault } from '../../core/vault.ts';
+import type { RestoreEntry } from '#core/restore/restore-log.ts';
+import { type Commitments, type CounterpartyCounts, countCounterparties } from '#core/sets/commitments.ts';
+import type { Vault } from '#core/vault.ts';
 import type { CheckedNode, VaultCheckPorts } from './ports.ts';
 import { findLastRecovery, isOpen } from './recoveries.ts';
 

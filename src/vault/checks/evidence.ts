@@ -1,5 +1,5 @@
-import type { Recovery } from '../../core/checks/findings.ts';
-import { advise, DEPLOY, setting } from '../../core/checks/remedy.ts';
+import type { Recovery } from '#core/checks/findings.ts';
+import { advise, DEPLOY, setting } from '#core/checks/remedy.ts';
 import {
   type CheckFinding,
   getCopyDamageCause,
@@ -8,22 +8,22 @@ import {
   toOkFinding,
   toUnknownFinding,
   toWarnFinding,
-} from '../../core/checks/results.ts';
-import { findLastGoodRestore } from '../../core/evidence/queries.ts';
+} from '#core/checks/results.ts';
+import { findLastGoodRestore } from '#core/evidence/queries.ts';
 import {
   BACKUP_UNREADABLE,
   type Damage,
   type Evidence,
   SNAPSHOT_MISSING,
   type TaskFailure,
-} from '../../core/evidence/record.ts';
-import { isInRepository } from '../../core/kinds/kinds.ts';
-import { formatSetId, parseSetSeq } from '../../core/names.ts';
-import { isLossAccepted } from '../../core/sets/accepted-loss.ts';
-import { describeDecidingStep } from '../../core/sets/drill.ts';
-import { describeStoredFailure } from '../../core/text/failure.ts';
-import { getAgeSeconds } from '../../core/time/age.ts';
-import { formatSeconds } from '../../core/time/format-seconds.ts';
+} from '#core/evidence/record.ts';
+import { isInRepository } from '#core/kinds/kinds.ts';
+import { formatSetId, parseSetSeq } from '#core/names.ts';
+import { isLossAccepted } from '#core/sets/accepted-loss.ts';
+import { describeDecidingStep } from '#core/sets/drill.ts';
+import { describeStoredFailure } from '#core/text/failure.ts';
+import { getAgeSeconds } from '#core/time/age.ts';
+import { formatSeconds } from '#core/time/format-seconds.ts';
 import { isBlockDamage } from '../chain/block-evidence.ts';
 import { readAcceptedLosses, selectInForce } from '../sets/accepted-losses.ts';
 import { findUnpassedOlderTest } from '../sets/older-tests.ts';

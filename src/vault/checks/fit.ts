@@ -1,17 +1,17 @@
-import type { StateConflict } from '../../core/restore/fit.ts';
+import type { StateConflict } from '#core/restore/fit.ts';
 import {
   buildReaderSourceLinks,
   describeStateConflict,
   type Part,
   type ReaderLink,
   type State,
-} from '../../core/restore/fit.ts';
-import type { RestoreEntry } from '../../core/restore/restore-log.ts';
-import { listComponentRestores, listPassedConsistencyCheckTimes } from '../../core/restore/restore-log.ts';
-import type { Manifest } from '../../core/sets/manifest.ts';
-import type { Invariant } from '../../core/sets/positions.ts';
-import { getReadingIfKnown } from '../../core/sets/positions.ts';
-import { mapConcurrent } from '../../io/async/map-concurrent.ts';
+} from '#core/restore/fit.ts';
+import type { RestoreEntry } from '#core/restore/restore-log.ts';
+import { listComponentRestores, listPassedConsistencyCheckTimes } from '#core/restore/restore-log.ts';
+import type { Manifest } from '#core/sets/manifest.ts';
+import type { Invariant } from '#core/sets/positions.ts';
+import { getReadingIfKnown } from '#core/sets/positions.ts';
+import { mapConcurrent } from '#io/async/map-concurrent.ts';
 import { readRestoreLog } from '../sets/backup-guard.ts';
 import type { LivePosition, Rejection, VaultCheckPorts } from './ports.ts';
 import type { Candidates, JudgedSet } from './sets.ts';

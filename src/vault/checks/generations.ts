@@ -1,7 +1,7 @@
-import type { Recovery } from '../../core/checks/findings.ts';
-import { advise, DEPLOY } from '../../core/checks/remedy.ts';
-import { type CheckFinding, toFailFinding } from '../../core/checks/results.ts';
-import { ignoreError, ignoreViolation } from '../../core/errors.ts';
+import type { Recovery } from '#core/checks/findings.ts';
+import { advise, DEPLOY } from '#core/checks/remedy.ts';
+import { type CheckFinding, toFailFinding } from '#core/checks/results.ts';
+import { ignoreError, ignoreViolation } from '#core/errors.ts';
 import {
   findOwnGeneration,
   type Generation,
@@ -9,13 +9,13 @@ import {
   listNotStarted,
   parseGeneration,
   selectLatestGenerations,
-} from '../../core/sets/generations.ts';
-import { listStillGenerations, selectRelatedCaptures } from '../../core/sets/ledger-time.ts';
-import { getReadingIfKnown, type KnownReading } from '../../core/sets/positions.ts';
-import { getObservedReading, type ObservedCapture } from '../../core/sets/probed.ts';
-import { omitSubject } from '../../core/text/subject.ts';
-import { ColdObject } from '../../core/vault.ts';
-import { waitAtMost } from '../../io/async/time-limit.ts';
+} from '#core/sets/generations.ts';
+import { listStillGenerations, selectRelatedCaptures } from '#core/sets/ledger-time.ts';
+import { getReadingIfKnown, type KnownReading } from '#core/sets/positions.ts';
+import { getObservedReading, type ObservedCapture } from '#core/sets/probed.ts';
+import { omitSubject } from '#core/text/subject.ts';
+import { ColdObject } from '#core/vault.ts';
+import { waitAtMost } from '#io/async/time-limit.ts';
 import { mapNodes } from '../access/concurrency.ts';
 import { UnknownFormat } from '../logs/documents.ts';
 import type { SetStatus } from '../sets/status.ts';

@@ -1,8 +1,8 @@
-import { type GenesisCheck, type GenesisVerdict, mayFitEarlierVersions } from '../../core/chain/genesis-check.ts';
-import { describeRuleChange, getTestedVersion, type RuleChange } from '../../core/chain/rule-change.ts';
-import { type CheckFinding, toWarnFinding } from '../../core/checks/results.ts';
-import type { Evidence } from '../../core/evidence/record.ts';
-import type { Vault } from '../../core/vault.ts';
+import { type GenesisCheck, type GenesisVerdict, mayFitEarlierVersions } from '#core/chain/genesis-check.ts';
+import { describeRuleChange, getTestedVersion, type RuleChange } from '#core/chain/rule-change.ts';
+import { type CheckFinding, toWarnFinding } from '#core/checks/results.ts';
+import type { Evidence } from '#core/evidence/record.ts';
+import type { Vault } from '#core/vault.ts';
 import { readNewestGenesisCheck } from '../chain/genesis-checks.ts';
 import { findNewestRuleChange } from '../chain/rule-changes.ts';
 import type { Trust } from '../logs/trust.ts';

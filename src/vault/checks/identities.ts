@@ -1,10 +1,10 @@
-import { type CheckFinding, toOkFinding, toWarnFinding } from '../../core/checks/results.ts';
-import { listDamage } from '../../core/evidence/queries.ts';
-import { parseSetSeq } from '../../core/names.ts';
-import { getSetKeyFingerprints } from '../../core/rotation/node-keys.ts';
-import { getIdentitiesState } from '../../core/sets/absent-identities.ts';
-import type { Manifest } from '../../core/sets/manifest.ts';
-import { isUnanswered } from '../../core/sets/unanswered.ts';
+import { type CheckFinding, toOkFinding, toWarnFinding } from '#core/checks/results.ts';
+import { listDamage } from '#core/evidence/queries.ts';
+import { parseSetSeq } from '#core/names.ts';
+import { getSetKeyFingerprints } from '#core/rotation/node-keys.ts';
+import { getIdentitiesState } from '#core/sets/absent-identities.ts';
+import type { Manifest } from '#core/sets/manifest.ts';
+import { isUnanswered } from '#core/sets/unanswered.ts';
 import { type SetStatus, verifySetWithoutReadingArtifacts } from '../sets/status.ts';
 import type { VaultCheck } from './inspect.ts';
 import type { VaultCheckPorts } from './ports.ts';

@@ -1,5 +1,5 @@
-import type { KeySecretProblem } from '../../core/chain/key-secrets.ts';
-import { type CheckFinding, toFailFinding, toWarnFinding } from '../../core/checks/results.ts';
+import type { KeySecretProblem } from '#core/chain/key-secrets.ts';
+import { type CheckFinding, toFailFinding, toWarnFinding } from '#core/checks/results.ts';
 import { openKeySecretProblems } from '../chain/key-secrets.ts';
 import type { VaultCheck } from './inspect.ts';
 

@@ -1,9 +1,9 @@
-import type { KmsKeyStatus } from '../../core/aws/kms.ts';
-import type { CheckFinding, CheckInfo } from '../../core/checks/results.ts';
-import { toFailFinding, toUnknownFinding, toWarnFinding } from '../../core/checks/results.ts';
-import { LedgerholdError } from '../../core/errors.ts';
-import { formatSetRanges } from '../../core/rotation/format-set-ranges.ts';
-import { mapConcurrent } from '../../io/async/map-concurrent.ts';
+import type { KmsKeyStatus } from '#core/aws/kms.ts';
+import type { CheckFinding, CheckInfo } from '#core/checks/results.ts';
+import { toFailFinding, toUnknownFinding, toWarnFinding } from '#core/checks/results.ts';
+import { LedgerholdError } from '#core/errors.ts';
+import { formatSetRanges } from '#core/rotation/format-set-ranges.ts';
+import { mapConcurrent } from '#io/async/map-concurrent.ts';
 import type { RetainedSets } from '../rotation/retained-sets.ts';
 
 export const KEYS_CHECK: CheckInfo = { id: 'kms-keys', title: 'KMS keys', needs: 'aws', alarm: 'KEY_ENDANGERED' };

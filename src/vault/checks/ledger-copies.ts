@@ -1,19 +1,19 @@
-import type { Recovery } from '../../core/checks/findings.ts';
+import type { Recovery } from '#core/checks/findings.ts';
 import {
   type CheckFinding,
   toFailFinding,
   toOkFinding,
   toSkippedFinding,
   toWarnFinding,
-} from '../../core/checks/results.ts';
-import type { CopyDrillRecord } from '../../core/sets/drill.ts';
+} from '#core/checks/results.ts';
+import type { CopyDrillRecord } from '#core/sets/drill.ts';
 import {
   formatCopyRemedy,
   keepIfMissing,
   type LedgerCopy,
   type OutsidePart,
   parseCopyNotes,
-} from '../../core/sets/ledger-copies.ts';
+} from '#core/sets/ledger-copies.ts';
 import type { CheckedNode, NodeBackups, VaultCheckPorts } from './ports.ts';
 
 export interface JudgedCopy extends LedgerCopy {

@@ -1,7 +1,7 @@
-import { getChainIntervalSeconds } from '../../core/chain/settings.ts';
-import { getAgeSeconds } from '../../core/time/age.ts';
-import { isInFuture } from '../../core/time/future.ts';
-import { getLossLimitSeconds } from '../../core/time/loss-limit.ts';
+import { getChainIntervalSeconds } from '#core/chain/settings.ts';
+import { getAgeSeconds } from '#core/time/age.ts';
+import { isInFuture } from '#core/time/future.ts';
+import { getLossLimitSeconds } from '#core/time/loss-limit.ts';
 import { readSettingsSince } from '../chain/settings.ts';
 import { findFirstAttemptTime } from '../sets/newest-attempt.ts';
 import type { Inspector } from './inspect.ts';

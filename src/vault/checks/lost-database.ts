@@ -1,9 +1,9 @@
-import { type CheckFinding, toFailFinding } from '../../core/checks/results.ts';
-import { formatSetId } from '../../core/names.ts';
-import type { Lease, Manifest } from '../../core/sets/manifest.ts';
-import { BASELINE_SEARCH_BUDGET, getBaselineSearchCost, getObservedReading } from '../../core/sets/probed.ts';
-import { StartReceipt } from '../../core/sets/receipts.ts';
-import type { Vault } from '../../core/vault.ts';
+import { type CheckFinding, toFailFinding } from '#core/checks/results.ts';
+import { formatSetId } from '#core/names.ts';
+import type { Lease, Manifest } from '#core/sets/manifest.ts';
+import { BASELINE_SEARCH_BUDGET, getBaselineSearchCost, getObservedReading } from '#core/sets/probed.ts';
+import { StartReceipt } from '#core/sets/receipts.ts';
+import type { Vault } from '#core/vault.ts';
 import { listKeys } from '../access/listing.ts';
 import { getAttemptPrefix, getReceiptKey } from '../layout/layout.ts';
 import { isKeyOfKind } from '../layout/parse-key.ts';

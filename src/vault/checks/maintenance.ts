@@ -1,5 +1,5 @@
-import type { Maintenance } from '../../core/alarms/maintenance.ts';
-import { type CheckFinding, type CheckInfo, toWarnFinding } from '../../core/checks/results.ts';
+import type { Maintenance } from '#core/alarms/maintenance.ts';
+import { type CheckFinding, type CheckInfo, toWarnFinding } from '#core/checks/results.ts';
 
 export const MAINTENANCE_CHECK: CheckInfo = { id: 'maintenance', title: 'maintenance', needs: 'vault' };
 

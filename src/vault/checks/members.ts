@@ -1,12 +1,7 @@
-import type { AlarmName } from '../../core/alarms/alarms.ts';
-import { type CheckFinding, type CheckInfo, toFailFinding, toWarnFinding } from '../../core/checks/results.ts';
-import { evaluateMemberAlarms } from '../../core/members/alarms.ts';
-import {
-  isInvitationOverdue,
-  MANUAL_SUSPENSION_FAULT,
-  type Member,
-  type MemberFault,
-} from '../../core/members/members.ts';
+import type { AlarmName } from '#core/alarms/alarms.ts';
+import { type CheckFinding, type CheckInfo, toFailFinding, toWarnFinding } from '#core/checks/results.ts';
+import { evaluateMemberAlarms } from '#core/members/alarms.ts';
+import { isInvitationOverdue, MANUAL_SUSPENSION_FAULT, type Member, type MemberFault } from '#core/members/members.ts';
 import type { MemberSummary } from '../members/status.ts';
 
 /** On AWS, the delivery workflow measures the same. */

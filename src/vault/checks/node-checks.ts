@@ -1,7 +1,7 @@
-import { type AlarmName, getRunbookPath } from '../../core/alarms/alarms.ts';
-import { describeReplacedFinalBlocks, describeSplit, SPLIT_REMEDY } from '../../core/chain/observations.ts';
-import { isPassingError } from '../../core/checks/grace.ts';
-import { advise, DEPLOY } from '../../core/checks/remedy.ts';
+import { type AlarmName, getRunbookPath } from '#core/alarms/alarms.ts';
+import { describeReplacedFinalBlocks, describeSplit, SPLIT_REMEDY } from '#core/chain/observations.ts';
+import { isPassingError } from '#core/checks/grace.ts';
+import { advise, DEPLOY } from '#core/checks/remedy.ts';
 import {
   type CheckFinding,
   getDamageCause,
@@ -9,16 +9,16 @@ import {
   toOkFinding,
   toUnknownFinding,
   toWarnFinding,
-} from '../../core/checks/results.ts';
-import { assertBackupAllowed, listPossiblyReplacedSources } from '../../core/restore/backup-guard.ts';
-import { describeOpenRun } from '../../core/restore/open-step.ts';
-import { describeRollback, isProvisional } from '../../core/sets/rollback.ts';
-import { describeStoredFailure } from '../../core/text/failure.ts';
-import { getAgeSeconds } from '../../core/time/age.ts';
-import { formatSeconds } from '../../core/time/format-seconds.ts';
-import { isInFuture } from '../../core/time/future.ts';
-import { getLossLimitSeconds } from '../../core/time/loss-limit.ts';
-import type { Finding } from '../../core/verify/proof.ts';
+} from '#core/checks/results.ts';
+import { assertBackupAllowed, listPossiblyReplacedSources } from '#core/restore/backup-guard.ts';
+import { describeOpenRun } from '#core/restore/open-step.ts';
+import { describeRollback, isProvisional } from '#core/sets/rollback.ts';
+import { describeStoredFailure } from '#core/text/failure.ts';
+import { getAgeSeconds } from '#core/time/age.ts';
+import { formatSeconds } from '#core/time/format-seconds.ts';
+import { isInFuture } from '#core/time/future.ts';
+import { getLossLimitSeconds } from '#core/time/loss-limit.ts';
+import type { Finding } from '#core/verify/proof.ts';
 import { findObservedSplit, findRecentFinalBlockReplacement } from '../chain/observations.ts';
 import { buildBackupGuardFromRestoreLog } from '../sets/backup-guard.ts';
 import { findLastFailure } from '../sets/newest-attempt.ts';

@@ -1,7 +1,7 @@
-import { toWarnFinding } from '../../core/checks/results.ts';
-import { getProbeFailures } from '../../core/sets/probed.ts';
-import { getAgeSeconds } from '../../core/time/age.ts';
-import { getLossLimitSeconds } from '../../core/time/loss-limit.ts';
+import { toWarnFinding } from '#core/checks/results.ts';
+import { getProbeFailures } from '#core/sets/probed.ts';
+import { getAgeSeconds } from '#core/time/age.ts';
+import { getLossLimitSeconds } from '#core/time/loss-limit.ts';
 import { readManifestsNewestFirst } from '../sets/newest.ts';
 import type { Inspector, VaultCheck } from './inspect.ts';
 

@@ -1,10 +1,10 @@
-import { advise, DEPLOY, type Remedy, setting } from '../../core/checks/remedy.ts';
-import { type CheckFinding, toFailFinding, toWarnFinding } from '../../core/checks/results.ts';
-import { BACKUP_UNREADABLE, type Evidence } from '../../core/evidence/record.ts';
-import { adviseBudget, toBudgetSetting } from '../../core/read-back/advice.ts';
-import { describeOverdue, type VaultReads } from '../../core/read-back/figures.ts';
-import { isReadable, type ReadRegister } from '../../core/read-back/register.ts';
-import { formatBytes } from '../../core/text/format-bytes.ts';
+import { advise, DEPLOY, type Remedy, setting } from '#core/checks/remedy.ts';
+import { type CheckFinding, toFailFinding, toWarnFinding } from '#core/checks/results.ts';
+import { BACKUP_UNREADABLE, type Evidence } from '#core/evidence/record.ts';
+import { adviseBudget, toBudgetSetting } from '#core/read-back/advice.ts';
+import { describeOverdue, type VaultReads } from '#core/read-back/figures.ts';
+import { isReadable, type ReadRegister } from '#core/read-back/register.ts';
+import { formatBytes } from '#core/text/format-bytes.ts';
 import { isUnvisited } from '../read-back/coverage.ts';
 import type { VaultCheck } from './inspect.ts';
 import type { CheckedNode } from './ports.ts';

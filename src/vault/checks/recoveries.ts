@@ -1,9 +1,9 @@
-import { MAX_MAINTENANCE_SECONDS } from '../../core/alarms/maintenance.ts';
-import { RestoreEntry } from '../../core/restore/restore-log.ts';
-import type { RunRecord } from '../../core/restore/run-record.ts';
-import { isInFuture } from '../../core/time/future.ts';
-import type { Vault } from '../../core/vault.ts';
-import { mapConcurrent } from '../../io/async/map-concurrent.ts';
+import { MAX_MAINTENANCE_SECONDS } from '#core/alarms/maintenance.ts';
+import { RestoreEntry } from '#core/restore/restore-log.ts';
+import type { RunRecord } from '#core/restore/run-record.ts';
+import { isInFuture } from '#core/time/future.ts';
+import type { Vault } from '#core/vault.ts';
+import { mapConcurrent } from '#io/async/map-concurrent.ts';
 import { getRestoreKey } from '../layout/layout.ts';
 import { listVaultSubfolderNames } from '../logs/manifests.ts';
 import { type EvidenceReader, readIfTrusted } from '../logs/trust.ts';

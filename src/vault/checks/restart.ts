@@ -1,7 +1,7 @@
-import { type CheckFinding, toSkippedFinding, toWarnFinding } from '../../core/checks/results.ts';
-import { findArchivedNode } from '../../core/sets/archive.ts';
-import { adviseNextBackup, describeRestartProblem } from '../../protocols/canton/orderer/advice.ts';
-import { findRestartProblems, type RestartProblem } from '../../protocols/canton/orderer/outlook.ts';
+import { type CheckFinding, toSkippedFinding, toWarnFinding } from '#core/checks/results.ts';
+import { findArchivedNode } from '#core/sets/archive.ts';
+import { adviseNextBackup, describeRestartProblem } from '#protocols/canton/orderer/advice.ts';
+import { findRestartProblems, type RestartProblem } from '#protocols/canton/orderer/outlook.ts';
 import type { SetStatus } from '../sets/status.ts';
 import type { VaultCheck } from './inspect.ts';
 import { checkSequencerBackups } from './sequencers.ts';

@@ -1,6 +1,6 @@
-import { type CheckFinding, toFailFinding } from '../../core/checks/results.ts';
-import { listSnapshotReferences } from '../../core/kinds/rds.ts';
-import { chooseGroups, GroupsGone } from '../../core/restore/rds-groups.ts';
+import { type CheckFinding, toFailFinding } from '#core/checks/results.ts';
+import { listSnapshotReferences } from '#core/kinds/rds.ts';
+import { chooseGroups, GroupsGone } from '#core/restore/rds-groups.ts';
 import { readSnapshotCopyRecord } from '../copies/usable-copy.ts';
 import { readSnapshotReference } from '../sets/snapshot-reference.ts';
 import type { VaultCheck } from './inspect.ts';

@@ -1,8 +1,8 @@
-import { toWarnFinding } from '../../core/checks/results.ts';
-import { SNAPSHOT_MISSING, type TaskFailure } from '../../core/evidence/record.ts';
-import { formatIsoSeconds } from '../../core/names.ts';
-import { formatCount } from '../../core/text/format-count.ts';
-import { DAY_SECONDS } from '../../core/time/schedule.ts';
+import { toWarnFinding } from '#core/checks/results.ts';
+import { SNAPSHOT_MISSING, type TaskFailure } from '#core/evidence/record.ts';
+import { formatIsoSeconds } from '#core/names.ts';
+import { formatCount } from '#core/text/format-count.ts';
+import { DAY_SECONDS } from '#core/time/schedule.ts';
 import { readForgetRequests } from '../sets/forget-requests.ts';
 import { damageCheck, tasksCheck } from './evidence.ts';
 import type { Inspector, VaultCheck } from './inspect.ts';

@@ -1,7 +1,7 @@
-import type { CheckFinding, CheckInfo, CheckResult } from '../../core/checks/results.ts';
-import { toErrorFinding } from '../../core/checks/results.ts';
-import type { Clock } from '../../core/ports.ts';
-import { CheckTimedOut, withTimeLimit } from '../../io/async/time-limit.ts';
+import type { CheckFinding, CheckInfo, CheckResult } from '#core/checks/results.ts';
+import { toErrorFinding } from '#core/checks/results.ts';
+import type { Clock } from '#core/ports.ts';
+import { CheckTimedOut, withTimeLimit } from '#io/async/time-limit.ts';
 
 /** One check of one subject. */
 export interface CheckJob {

@@ -1,19 +1,14 @@
-import type { Recovery } from '../../core/checks/findings.ts';
-import { advise, DEPLOY, setting } from '../../core/checks/remedy.ts';
-import { type CheckFinding, toSkippedFinding, toWarnFinding } from '../../core/checks/results.ts';
-import { isLeaseValid } from '../../core/sets/slot.ts';
-import { getAgeSeconds } from '../../core/time/age.ts';
-import { findLastCronStart } from '../../core/time/cron.ts';
-import { formatSeconds } from '../../core/time/format-seconds.ts';
-import { isInFuture } from '../../core/time/future.ts';
-import {
-  isServiceRunning,
-  isTimerRecurring,
-  MAX_SILENCE_SECONDS,
-  type ServiceBeat,
-} from '../../core/time/heartbeat.ts';
-import { createSchedule, toSlot } from '../../core/time/schedule.ts';
-import { describeLongRun, doesRunFit } from '../../core/time/schedule-fit.ts';
+import type { Recovery } from '#core/checks/findings.ts';
+import { advise, DEPLOY, setting } from '#core/checks/remedy.ts';
+import { type CheckFinding, toSkippedFinding, toWarnFinding } from '#core/checks/results.ts';
+import { isLeaseValid } from '#core/sets/slot.ts';
+import { getAgeSeconds } from '#core/time/age.ts';
+import { findLastCronStart } from '#core/time/cron.ts';
+import { formatSeconds } from '#core/time/format-seconds.ts';
+import { isInFuture } from '#core/time/future.ts';
+import { isServiceRunning, isTimerRecurring, MAX_SILENCE_SECONDS, type ServiceBeat } from '#core/time/heartbeat.ts';
+import { createSchedule, toSlot } from '#core/time/schedule.ts';
+import { describeLongRun, doesRunFit } from '#core/time/schedule-fit.ts';
 import type { NewestAttempt } from '../sets/newest-attempt.ts';
 import type { CheckedNode, NodeBackups, NodeSchedule } from './ports.ts';
 

@@ -1,9 +1,9 @@
 import { isDeepStrictEqual } from 'node:util';
-import { toInstant } from '../../core/names.ts';
-import type { Manifest } from '../../core/sets/manifest.ts';
-import { isInFuture } from '../../core/time/future.ts';
-import { type RecordedSchedule, ScheduleRecord, toRecordedSchedule } from '../../core/time/recorded-schedule.ts';
-import { DAY_SECONDS } from '../../core/time/schedule.ts';
+import { toInstant } from '#core/names.ts';
+import type { Manifest } from '#core/sets/manifest.ts';
+import { isInFuture } from '#core/time/future.ts';
+import { type RecordedSchedule, ScheduleRecord, toRecordedSchedule } from '#core/time/recorded-schedule.ts';
+import { DAY_SECONDS } from '#core/time/schedule.ts';
 import { readChainManifestsNewestFirst } from '../chain/newest-history.ts';
 import { getScheduleKey, getSchedulesPrefix } from '../layout/layout.ts';
 import { appendRecord, readLog, toLog } from '../logs/numbered.ts';

@@ -1,13 +1,13 @@
-import { type CheckFinding, toOkFinding, toSkippedFinding } from '../../core/checks/results.ts';
-import { findArchivedNode } from '../../core/sets/archive.ts';
+import { type CheckFinding, toOkFinding, toSkippedFinding } from '#core/checks/results.ts';
+import { findArchivedNode } from '#core/sets/archive.ts';
 import {
   findUnmadeChecks,
   isNewerThanKnown,
   listSchemaReads,
   parseSchemaNotes,
   SCHEMA_NOTE,
-} from '../../protocols/canton/schema.ts';
-import { COMMITMENTS_CHECK, NEWEST_KNOWN, SCHEMA_ROLES } from '../../protocols/canton/schema-reads.ts';
+} from '#protocols/canton/schema.ts';
+import { COMMITMENTS_CHECK, NEWEST_KNOWN, SCHEMA_ROLES } from '#protocols/canton/schema-reads.ts';
 import type { VaultCheck } from './inspect.ts';
 import type { ComponentNotes } from './ports.ts';
 

@@ -1,14 +1,14 @@
-import { type CheckFinding, toOkFinding, toSkippedFinding, toWarnFinding } from '../../core/checks/results.ts';
-import { findArchivedNode } from '../../core/sets/archive.ts';
-import type { ObservedCapture } from '../../core/sets/probed.ts';
-import { groupSequencers, lacksOrderer, type SequencerGroup } from '../../protocols/canton/orderer/groups.ts';
-import { listOrdererPairs, listUnpairedOrderers } from '../../protocols/canton/orderer/pairs.ts';
-import { findQuorumProblem, MAX_EPOCHS_APART, toStanding } from '../../protocols/canton/orderer/quorum.ts';
+import { type CheckFinding, toOkFinding, toSkippedFinding, toWarnFinding } from '#core/checks/results.ts';
+import { findArchivedNode } from '#core/sets/archive.ts';
+import type { ObservedCapture } from '#core/sets/probed.ts';
+import { groupSequencers, lacksOrderer, type SequencerGroup } from '#protocols/canton/orderer/groups.ts';
+import { listOrdererPairs, listUnpairedOrderers } from '#protocols/canton/orderer/pairs.ts';
+import { findQuorumProblem, MAX_EPOCHS_APART, toStanding } from '#protocols/canton/orderer/quorum.ts';
 import {
   describeQuorumProblem,
   PAIR_ORDERERS,
   SEVERAL_SEQUENCERS_GUIDE,
-} from '../../protocols/canton/orderer/quorum-messages.ts';
+} from '#protocols/canton/orderer/quorum-messages.ts';
 import { mapNodes } from '../access/concurrency.ts';
 import type { SetStatus } from '../sets/status.ts';
 import type { CheckedNode, NodeBackups } from './ports.ts';

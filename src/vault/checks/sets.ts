@@ -1,10 +1,10 @@
-import { explainUnchecked, getIfChecked, isCheckedElsewhere, listFaults } from '../../core/restore/faults.ts';
-import type { RestoreEntry } from '../../core/restore/restore-log.ts';
-import { listNotStarted } from '../../core/sets/generations.ts';
-import { getStateTime } from '../../core/sets/ledger-time.ts';
-import type { ObservedCapture } from '../../core/sets/probed.ts';
-import { isInFuture } from '../../core/time/future.ts';
-import { memoize, memoizeFirstCall } from '../../io/async/memoize.ts';
+import { explainUnchecked, getIfChecked, isCheckedElsewhere, listFaults } from '#core/restore/faults.ts';
+import type { RestoreEntry } from '#core/restore/restore-log.ts';
+import { listNotStarted } from '#core/sets/generations.ts';
+import { getStateTime } from '#core/sets/ledger-time.ts';
+import type { ObservedCapture } from '#core/sets/probed.ts';
+import { isInFuture } from '#core/time/future.ts';
+import { memoize, memoizeFirstCall } from '#io/async/memoize.ts';
 import { listUncopiedComponents } from '../copies/usable-copy.ts';
 import { findNewestSetSeq } from '../logs/manifests.ts';
 import { type Backup, type Catalogue, openCatalogue } from '../sets/catalogue.ts';

@@ -1,5 +1,5 @@
-import { toWarnFinding } from '../../core/checks/results.ts';
-import { findStandstill } from '../../core/sets/ledger-time.ts';
+import { toWarnFinding } from '#core/checks/results.ts';
+import { findStandstill } from '#core/sets/ledger-time.ts';
 import type { Inspector, VaultCheck } from './inspect.ts';
 import type { CheckedNode } from './ports.ts';
 

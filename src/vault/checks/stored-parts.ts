@@ -1,4 +1,4 @@
-import { listBackedUpParts, type SynchronizerPart } from '../../protocols/canton/orderer/outlook.ts';
+import { listBackedUpParts, type SynchronizerPart } from '#protocols/canton/orderer/outlook.ts';
 import type { SetStatus } from '../sets/status.ts';
 
 /** Empty for a backup whose documents cannot be read. */

@@ -1,5 +1,5 @@
-import { type CheckFinding, toWarnFinding } from '../../core/checks/results.ts';
-import { listUnretainedSnapshots, RETAIN_REMEDY } from '../../core/sets/volumes.ts';
+import { type CheckFinding, toWarnFinding } from '#core/checks/results.ts';
+import { listUnretainedSnapshots, RETAIN_REMEDY } from '#core/sets/volumes.ts';
 import type { Inspector } from './inspect.ts';
 import type { CheckedNode } from './ports.ts';
 

@@ -1,5 +1,5 @@
-import { findBackupWindowEnd } from '../../core/copies/backup-window.ts';
-import { readOrElse } from '../../core/errors.ts';
+import { findBackupWindowEnd } from '#core/copies/backup-window.ts';
+import { readOrElse } from '#core/errors.ts';
 import { findCopyDeadline, findCopyLag } from './copy-lag.ts';
 import type { PendingCopy } from './pending-copy.ts';
 import type { SnapshotPass } from './snapshot-pass.ts';

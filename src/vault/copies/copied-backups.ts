@@ -1,9 +1,9 @@
 /** The copy records its progress in the first vault, so that retention never asks a second vault that is away. */
 
-import { hasNumber, joinRanges, type Ranges } from '../../core/audit/audit.ts';
-import type { Evidence } from '../../core/evidence/record.ts';
-import { getVaultId, type Vault } from '../../core/vault.ts';
-import { sha256 } from '../../io/crypto/digest.ts';
+import { hasNumber, joinRanges, type Ranges } from '#core/audit/audit.ts';
+import type { Evidence } from '#core/evidence/record.ts';
+import { getVaultId, type Vault } from '#core/vault.ts';
+import { sha256 } from '#io/crypto/digest.ts';
 import { appendMarker, type Marker, readNewestMarker } from '../records/markers.ts';
 
 /** Every backup up to `head` has a copy, unless it is `lacking`, or had left the first vault before. */

@@ -1,7 +1,7 @@
-import type { BackupCopy } from '../../core/copies/copy-retention.ts';
-import { isChunked } from '../../core/sets/chunks.ts';
-import type { Vault } from '../../core/vault.ts';
-import { mapConcurrent } from '../../io/async/map-concurrent.ts';
+import type { BackupCopy } from '#core/copies/copy-retention.ts';
+import { isChunked } from '#core/sets/chunks.ts';
+import type { Vault } from '#core/vault.ts';
+import { mapConcurrent } from '#io/async/map-concurrent.ts';
 import { isKeyOfKind, parseAttempt } from '../layout/parse-key.ts';
 import { findSlotManifest, SETS } from '../logs/manifest-log.ts';
 import { readLatestLease } from '../records/leases.ts';

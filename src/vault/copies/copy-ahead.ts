@@ -1,7 +1,7 @@
 import pLimit from 'p-limit';
-import { ignoreError } from '../../core/errors.ts';
-import type { Vault } from '../../core/vault.ts';
-import { mapConcurrent } from '../../io/async/map-concurrent.ts';
+import { ignoreError } from '#core/errors.ts';
+import type { Vault } from '#core/vault.ts';
+import { mapConcurrent } from '#io/async/map-concurrent.ts';
 import { filterConcurrent } from '../access/concurrency.ts';
 import { forwardVault } from '../access/forward.ts';
 import { type CitedObject, listCitedObjects } from '../files/cited-objects.ts';

@@ -1,9 +1,9 @@
 import type * as z from 'zod';
-import { parseExpiryCauses } from '../../core/decision/keep-reasons.ts';
-import { coversSeq, type Gap } from '../../core/sets/gap.ts';
-import { Tombstone } from '../../core/sets/manifest.ts';
-import { ColdObject } from '../../core/vault.ts';
-import { memoizeFirstCall } from '../../io/async/memoize.ts';
+import { parseExpiryCauses } from '#core/decision/keep-reasons.ts';
+import { coversSeq, type Gap } from '#core/sets/gap.ts';
+import { Tombstone } from '#core/sets/manifest.ts';
+import { ColdObject } from '#core/vault.ts';
+import { memoizeFirstCall } from '#io/async/memoize.ts';
 import { createSeqRange } from '../access/concurrency.ts';
 import { hashObject } from '../files/cited-objects.ts';
 import { getGenesisPrefix, getTombstoneKey, getTombstonesPrefix, parseKeyNumber } from '../layout/layout.ts';

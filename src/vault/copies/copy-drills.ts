@@ -1,6 +1,6 @@
-import { COPY_DRILLS_PREFIX } from '../../core/drills/copies.ts';
-import { CopyDrillRecord } from '../../core/sets/drill.ts';
-import type { Vault } from '../../core/vault.ts';
+import { COPY_DRILLS_PREFIX } from '#core/drills/copies.ts';
+import { CopyDrillRecord } from '#core/sets/drill.ts';
+import type { Vault } from '#core/vault.ts';
 import { listKeys } from '../access/listing.ts';
 import { readIfIntact } from '../logs/documents.ts';
 import { appendRecord, toLog } from '../logs/numbered.ts';

@@ -1,9 +1,9 @@
-import { defineError, ignoreError, LedgerholdError } from '../../core/errors.ts';
-import { Hold } from '../../core/sets/hold.ts';
-import type { ColdKey } from '../../core/storage/thaw.ts';
-import { ColdObject, KeyTaken, NoSuchKey, ObjectTooLarge, type Vault } from '../../core/vault.ts';
-import { sha256 as computeSha256 } from '../../io/crypto/digest.ts';
-import { tapSha256 } from '../../io/crypto/hash-stream.ts';
+import { defineError, ignoreError, LedgerholdError } from '#core/errors.ts';
+import { Hold } from '#core/sets/hold.ts';
+import type { ColdKey } from '#core/storage/thaw.ts';
+import { ColdObject, KeyTaken, NoSuchKey, ObjectTooLarge, type Vault } from '#core/vault.ts';
+import { sha256 as computeSha256 } from '#io/crypto/digest.ts';
+import { tapSha256 } from '#io/crypto/hash-stream.ts';
 import { isListedAlike } from '../access/cold.ts';
 import { hashObject } from '../files/cited-objects.ts';
 import { FORMAT_KEY, getSignatureKey } from '../layout/layout.ts';

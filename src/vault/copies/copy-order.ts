@@ -1,6 +1,6 @@
 import pLimit, { type LimitFunction } from 'p-limit';
-import { findFolder } from '../../core/storage/vault-folders.ts';
-import { mapAbortable } from '../../io/async/map-concurrent.ts';
+import { findFolder } from '#core/storage/vault-folders.ts';
+import { mapAbortable } from '#io/async/map-concurrent.ts';
 import { getFolder } from '../layout/layout.ts';
 import { isKeyOfKind, parseAttempt } from '../layout/parse-key.ts';
 

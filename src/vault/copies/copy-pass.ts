@@ -1,10 +1,10 @@
-import type { ChainManifest } from '../../core/chain/chain.ts';
-import { ignoreError } from '../../core/errors.ts';
-import { type Manifest, Tombstone } from '../../core/sets/manifest.ts';
-import { ColdObject, type StoredObject, type Vault, type VaultJanitor } from '../../core/vault.ts';
-import { mapConcurrent } from '../../io/async/map-concurrent.ts';
-import { memoize } from '../../io/async/memoize.ts';
-import { verifySignature } from '../../io/crypto/signatures.ts';
+import type { ChainManifest } from '#core/chain/chain.ts';
+import { ignoreError } from '#core/errors.ts';
+import { type Manifest, Tombstone } from '#core/sets/manifest.ts';
+import { ColdObject, type StoredObject, type Vault, type VaultJanitor } from '#core/vault.ts';
+import { mapConcurrent } from '#io/async/map-concurrent.ts';
+import { memoize } from '#io/async/memoize.ts';
+import { verifySignature } from '#io/crypto/signatures.ts';
 import { type CitedObject, hashObject } from '../files/cited-objects.ts';
 import { removeObject } from '../files/remove.ts';
 import { getLeasesPrefix, getPublicKeyObjectKey, getSignatureKey } from '../layout/layout.ts';

@@ -3,10 +3,10 @@
  * the second vault's own retention then decides about it.
  */
 
-import { hasNumber } from '../../core/audit/audit.ts';
-import { runBestEffort } from '../../core/errors.ts';
-import type { Manifest } from '../../core/sets/manifest.ts';
-import type { Vault } from '../../core/vault.ts';
+import { hasNumber } from '#core/audit/audit.ts';
+import { runBestEffort } from '#core/errors.ts';
+import type { Manifest } from '#core/sets/manifest.ts';
+import type { Vault } from '#core/vault.ts';
 import { createSeqRange } from '../access/concurrency.ts';
 import { listCitedObjects } from '../files/cited-objects.ts';
 import { getTombstoneKey } from '../layout/layout.ts';

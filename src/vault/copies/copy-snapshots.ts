@@ -6,9 +6,9 @@ import {
   isSnapshotCompleteOrThrow,
   type SnapshotNotCopied,
   type UncopiedSnapshot,
-} from '../../core/copies/copies.ts';
-import { type IntermediateCopy, parseCopyPurpose } from '../../core/copies/intermediate.ts';
-import { getPollIntervalSeconds, STALL_WARNING_SECONDS } from '../../core/snapshots/rds.ts';
+} from '#core/copies/copies.ts';
+import { type IntermediateCopy, parseCopyPurpose } from '#core/copies/intermediate.ts';
+import { getPollIntervalSeconds, STALL_WARNING_SECONDS } from '#core/snapshots/rds.ts';
 import {
   deleteExpiredCopies,
   deleteUnneededCopies,

@@ -1,5 +1,5 @@
-import { STATES_KEPT } from '../../core/chain/stored-state.ts';
-import type { Vault, VaultJanitor } from '../../core/vault.ts';
+import { STATES_KEPT } from '#core/chain/stored-state.ts';
+import type { Vault, VaultJanitor } from '#core/vault.ts';
 import { listStates, removeStates } from '../chain/stored-states.ts';
 import { type CopyContext, copyObjectOrMarkDamaged, copyWithSignature } from './copy-object.ts';
 

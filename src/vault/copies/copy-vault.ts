@@ -1,8 +1,8 @@
-import { LedgerholdError } from '../../core/errors.ts';
-import { listFolders } from '../../core/storage/vault-folders.ts';
-import { type StoredObject, type Vault, type VaultJanitor, VaultUnavailable } from '../../core/vault.ts';
-import { mapConcurrent } from '../../io/async/map-concurrent.ts';
-import { withoutOutageWaits } from '../../io/async/outages.ts';
+import { LedgerholdError } from '#core/errors.ts';
+import { listFolders } from '#core/storage/vault-folders.ts';
+import { type StoredObject, type Vault, type VaultJanitor, VaultUnavailable } from '#core/vault.ts';
+import { mapConcurrent } from '#io/async/map-concurrent.ts';
+import { withoutOutageWaits } from '#io/async/outages.ts';
 import { toColdError } from '../access/cold.ts';
 import { listFolderNames } from '../access/listing.ts';
 import { FORKS_PREFIX, FORMAT_KEY, getChainPrefix, getLeasesPrefix, parseKeyNumber } from '../layout/layout.ts';

@@ -1,11 +1,6 @@
 /** Keeps and deletes intermediate copies. They are found in RDS, so nothing depends on the run that made them. */
 
-import {
-  createNoRoomError,
-  isCopyInProgress,
-  MAX_COPY_LAG_SECONDS,
-  SnapshotNotCopied,
-} from '../../core/copies/copies.ts';
+import { createNoRoomError, isCopyInProgress, MAX_COPY_LAG_SECONDS, SnapshotNotCopied } from '#core/copies/copies.ts';
 import {
   type CopyPurpose,
   getCopyAgeSeconds,
@@ -14,11 +9,11 @@ import {
   MAX_KEPT_SECONDS,
   parseCopyPurpose,
   selectCopiesToKeep,
-} from '../../core/copies/intermediate.ts';
-import { ignoreError } from '../../core/errors.ts';
-import { countSpareSnapshots } from '../../core/snapshots/quota.ts';
-import { FAILED_STATUSES, MAX_STALL_SECONDS } from '../../core/snapshots/rds.ts';
-import { ColdObject } from '../../core/vault.ts';
+} from '#core/copies/intermediate.ts';
+import { ignoreError } from '#core/errors.ts';
+import { countSpareSnapshots } from '#core/snapshots/quota.ts';
+import { FAILED_STATUSES, MAX_STALL_SECONDS } from '#core/snapshots/rds.ts';
+import { ColdObject } from '#core/vault.ts';
 import { filterConcurrent } from '../access/concurrency.ts';
 import { NotADocument, UnknownFormat } from '../logs/documents.ts';
 import { readTombstone } from '../logs/manifests.ts';

@@ -1,10 +1,10 @@
-import type { UncopiedSnapshot } from '../../core/copies/copies.ts';
-import { LedgerholdError } from '../../core/errors.ts';
-import { listSnapshotReferences } from '../../core/kinds/rds.ts';
-import { ComponentName, NodeName } from '../../core/names.ts';
-import { isSnapshotReferenceKey, parseComponentFromReferenceKey } from '../../core/snapshots/janitor.ts';
-import type { Vault } from '../../core/vault.ts';
-import { mapConcurrent } from '../../io/async/map-concurrent.ts';
+import type { UncopiedSnapshot } from '#core/copies/copies.ts';
+import { LedgerholdError } from '#core/errors.ts';
+import { listSnapshotReferences } from '#core/kinds/rds.ts';
+import { ComponentName, NodeName } from '#core/names.ts';
+import { isSnapshotReferenceKey, parseComponentFromReferenceKey } from '#core/snapshots/janitor.ts';
+import type { Vault } from '#core/vault.ts';
+import { mapConcurrent } from '#io/async/map-concurrent.ts';
 import { getSnapshotCopyKey } from '../layout/layout.ts';
 import { parseKey } from '../layout/parse-key.ts';
 import { listVaultSubfolderNames } from '../logs/manifests.ts';

@@ -1,4 +1,4 @@
-import { toCanonicalBytes } from '../../core/canonical.ts';
+import { toCanonicalBytes } from '#core/canonical.ts';
 import {
   buildSnapshotCopyOrder,
   type CopyOrder,
@@ -8,12 +8,12 @@ import {
   SnapshotCopy,
   SnapshotNotCopied,
   type UncopiedSnapshot,
-} from '../../core/copies/copies.ts';
-import { type CopyStages, splitCopyOrder } from '../../core/copies/intermediate.ts';
-import { formatSetId } from '../../core/names.ts';
-import { isSnapshotReferenceKey } from '../../core/snapshots/janitor.ts';
-import type { SnapshotReference } from '../../core/snapshots/snapshots.ts';
-import type { Vault } from '../../core/vault.ts';
+} from '#core/copies/copies.ts';
+import { type CopyStages, splitCopyOrder } from '#core/copies/intermediate.ts';
+import { formatSetId } from '#core/names.ts';
+import { isSnapshotReferenceKey } from '#core/snapshots/janitor.ts';
+import type { SnapshotReference } from '#core/snapshots/snapshots.ts';
+import type { Vault } from '#core/vault.ts';
 import { getSnapshotCopyKey } from '../layout/layout.ts';
 import { readSealedManifest, SETS } from '../logs/manifest-log.ts';
 import { readTombstone } from '../logs/manifests.ts';

@@ -1,5 +1,5 @@
 import pLimit from 'p-limit';
-import { DEFAULT_CONCURRENCY } from '../../io/async/map-concurrent.ts';
+import { DEFAULT_CONCURRENCY } from '#io/async/map-concurrent.ts';
 
 /** The largest object that is kept in memory, in bytes. */
 export const MAX_KEPT_OBJECT_BYTES = 2 ** 20;

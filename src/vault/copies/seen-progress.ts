@@ -1,6 +1,6 @@
 import * as z from 'zod';
-import { Instant, toInstant } from '../../core/names.ts';
-import type { Vault } from '../../core/vault.ts';
+import { Instant, toInstant } from '#core/names.ts';
+import type { Vault } from '#core/vault.ts';
 import { listKeys } from '../access/listing.ts';
 import { type Attempt, getLeasesPrefix } from '../layout/layout.ts';
 import { putDocumentIfAbsent, readDocument, readIfIntact } from '../logs/documents.ts';

@@ -1,9 +1,9 @@
-import { type SnapshotCopier, SnapshotNotCopied, type UncopiedSnapshot } from '../../core/copies/copies.ts';
-import type { IntermediateCopier } from '../../core/copies/intermediate.ts';
-import type { Journal } from '../../core/ports.ts';
-import { SnapshotsUnavailable } from '../../core/snapshots/janitor.ts';
-import type { SnapshotNeeds, SnapshotQuotas } from '../../core/snapshots/quota.ts';
-import { ColdObject, type Vault, type VaultPorts } from '../../core/vault.ts';
+import { type SnapshotCopier, SnapshotNotCopied, type UncopiedSnapshot } from '#core/copies/copies.ts';
+import type { IntermediateCopier } from '#core/copies/intermediate.ts';
+import type { Journal } from '#core/ports.ts';
+import { SnapshotsUnavailable } from '#core/snapshots/janitor.ts';
+import type { SnapshotNeeds, SnapshotQuotas } from '#core/snapshots/quota.ts';
+import { ColdObject, type Vault, type VaultPorts } from '#core/vault.ts';
 import { NotADocument, UnknownFormat } from '../logs/documents.ts';
 import type { PendingCopy } from './pending-copy.ts';
 

@@ -9,11 +9,11 @@ import {
   MAX_CONCURRENT_COPIES,
   type SnapshotCopier,
   SnapshotNotCopied,
-} from '../../core/copies/copies.ts';
-import { UNENCRYPTED_REMEDY } from '../../core/copies/database-keys.ts';
-import type { IntermediateCopier, IntermediateCopy } from '../../core/copies/intermediate.ts';
-import { countSpareSnapshots, type SnapshotQuotas } from '../../core/snapshots/quota.ts';
-import { memoize } from '../../io/async/memoize.ts';
+} from '#core/copies/copies.ts';
+import { UNENCRYPTED_REMEDY } from '#core/copies/database-keys.ts';
+import type { IntermediateCopier, IntermediateCopy } from '#core/copies/intermediate.ts';
+import { countSpareSnapshots, type SnapshotQuotas } from '#core/snapshots/quota.ts';
+import { memoize } from '#io/async/memoize.ts';
 import { shouldWaitForBackupWindow } from './backup-window.ts';
 import { deleteCopies, hasFailed, type IntermediateCopies } from './intermediate-copies.ts';
 import type { PendingCopy } from './pending-copy.ts';

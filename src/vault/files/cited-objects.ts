@@ -1,9 +1,9 @@
-import { type ChainManifest, ChainRecord } from '../../core/chain/chain.ts';
-import { ignoreError } from '../../core/errors.ts';
-import type { Manifest } from '../../core/sets/manifest.ts';
-import { ColdObject, NoSuchKey, type Vault } from '../../core/vault.ts';
-import { mapConcurrent } from '../../io/async/map-concurrent.ts';
-import { computeStreamSha256 } from '../../io/crypto/digest.ts';
+import { type ChainManifest, ChainRecord } from '#core/chain/chain.ts';
+import { ignoreError } from '#core/errors.ts';
+import type { Manifest } from '#core/sets/manifest.ts';
+import { ColdObject, NoSuchKey, type Vault } from '#core/vault.ts';
+import { mapConcurrent } from '#io/async/map-concurrent.ts';
+import { computeStreamSha256 } from '#io/crypto/digest.ts';
 import { getChainFileKey } from '../layout/layout.ts';
 import { readIfCited } from '../logs/documents.ts';
 import { tapStream } from '../transfer/artifact.ts';

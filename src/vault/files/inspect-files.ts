@@ -1,7 +1,7 @@
-import type { Backup } from '../../core/decision/facts.ts';
-import type { Manifest } from '../../core/sets/manifest.ts';
-import { type Vault, VaultUnavailable } from '../../core/vault.ts';
-import { memoize } from '../../io/async/memoize.ts';
+import type { Backup } from '#core/decision/facts.ts';
+import type { Manifest } from '#core/sets/manifest.ts';
+import { type Vault, VaultUnavailable } from '#core/vault.ts';
+import { memoize } from '#io/async/memoize.ts';
 import { type CitedObject, hashObject, listCitedObjects } from './cited-objects.ts';
 
 /** What reading every byte of a backup has shown. */

@@ -1,7 +1,7 @@
-import type { ChainManifest } from '../../core/chain/chain.ts';
-import type { Manifest } from '../../core/sets/manifest.ts';
-import type { StoredLock, Vault } from '../../core/vault.ts';
-import { mapConcurrent } from '../../io/async/map-concurrent.ts';
+import type { ChainManifest } from '#core/chain/chain.ts';
+import type { Manifest } from '#core/sets/manifest.ts';
+import type { StoredLock, Vault } from '#core/vault.ts';
+import { mapConcurrent } from '#io/async/map-concurrent.ts';
 import { getChainManifestKey, getManifestKey } from '../layout/layout.ts';
 import { listCitedObjects } from './cited-objects.ts';
 

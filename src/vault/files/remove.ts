@@ -3,8 +3,8 @@
  * a row for each reason.
  */
 
-import { SWEEP_GRACE_HOURS } from '../../core/sets/leftovers.ts';
-import type { VaultJanitor } from '../../core/vault.ts';
+import { SWEEP_GRACE_HOURS } from '#core/sets/leftovers.ts';
+import type { VaultJanitor } from '#core/vault.ts';
 import { type Attempt, getAttemptPrefix } from '../layout/layout.ts';
 import { parseAttempt, parseKey, RUN_KINDS } from '../layout/parse-key.ts';
 

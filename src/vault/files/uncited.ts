@@ -1,7 +1,7 @@
-import { FOLDER_KEY_PATTERN, findFolder } from '../../core/storage/vault-folders.ts';
-import { formatCount } from '../../core/text/format-count.ts';
-import type { Vault } from '../../core/vault.ts';
-import { createNote, type Finding } from '../../core/verify/proof.ts';
+import { FOLDER_KEY_PATTERN, findFolder } from '#core/storage/vault-folders.ts';
+import { formatCount } from '#core/text/format-count.ts';
+import type { Vault } from '#core/vault.ts';
+import { createNote, type Finding } from '#core/verify/proof.ts';
 import { FORMAT_KEY, getChainPrefix, isGenesisKey } from '../layout/layout.ts';
 import { isNewerFormatMarkerKey } from '../logs/format.ts';
 

@@ -1,8 +1,8 @@
-import type { ChunkList } from '../../core/sets/chunks.ts';
-import type { Artifact } from '../../core/sets/receipts.ts';
-import type { Vault } from '../../core/vault.ts';
-import { createViolation, type Finding } from '../../core/verify/proof.ts';
-import { tapSha256 } from '../../io/crypto/hash-stream.ts';
+import type { ChunkList } from '#core/sets/chunks.ts';
+import type { Artifact } from '#core/sets/receipts.ts';
+import type { Vault } from '#core/vault.ts';
+import { createViolation, type Finding } from '#core/verify/proof.ts';
+import { tapSha256 } from '#io/crypto/hash-stream.ts';
 import { toColdFindings } from '../access/cold.ts';
 import { getChunksPrefix } from '../layout/layout.ts';
 import { readOrAddFinding } from '../logs/verify-log.ts';

@@ -1,14 +1,14 @@
-import type { BackupAnswers } from '../../core/decision/condition.ts';
-import type { LedgerFacts } from '../../core/decision/facts.ts';
-import { toHistoryEntry } from '../../core/decision/history.ts';
-import { getDataReadAt, STALE_SECONDS } from '../../core/evidence/queries.ts';
-import type { Evidence, VaultRole } from '../../core/evidence/record.ts';
-import type { HistoryBackup, Recovery } from '../../core/history/facts.ts';
-import { parseSetSeq } from '../../core/names.ts';
-import { listRecordedFaults } from '../../core/restore/faults.ts';
-import { listComponentRestores, type RestoreEntry } from '../../core/restore/restore-log.ts';
-import type { Manifest } from '../../core/sets/manifest.ts';
-import { getAgeSeconds } from '../../core/time/age.ts';
+import type { BackupAnswers } from '#core/decision/condition.ts';
+import type { LedgerFacts } from '#core/decision/facts.ts';
+import { toHistoryEntry } from '#core/decision/history.ts';
+import { getDataReadAt, STALE_SECONDS } from '#core/evidence/queries.ts';
+import type { Evidence, VaultRole } from '#core/evidence/record.ts';
+import type { HistoryBackup, Recovery } from '#core/history/facts.ts';
+import { parseSetSeq } from '#core/names.ts';
+import { listRecordedFaults } from '#core/restore/faults.ts';
+import { listComponentRestores, type RestoreEntry } from '#core/restore/restore-log.ts';
+import type { Manifest } from '#core/sets/manifest.ts';
+import { getAgeSeconds } from '#core/time/age.ts';
 
 export interface ReadRecord {
   readonly evidence: Evidence;

@@ -1,5 +1,5 @@
-import { defineError } from '../../core/errors.ts';
-import { isSystemPath } from '../../core/storage/system-files.ts';
+import { defineError } from '#core/errors.ts';
+import { isSystemPath } from '#core/storage/system-files.ts';
 
 /** Folders in a vault that hold no objects: unfinished writes, and `lost+found` of the file system. */
 export const UNFINISHED = '.ledgerhold-tmp';

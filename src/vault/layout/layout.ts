@@ -1,6 +1,6 @@
 /** The keys of all objects in a vault, version 1. `spec/formats/vault-v1.md` specifies them. */
 
-import { MAX_SEQ } from '../../core/names.ts';
+import { MAX_SEQ } from '#core/names.ts';
 
 const padToEightDigits = (n: number): string => String(n).padStart(8, '0');
 

@@ -1,8 +1,8 @@
 /** Which objects get an Object Lock, for how long, and when it is renewed. */
 
-import type { LockPolicy } from '../../core/storage/object-lock.ts';
-import { findFolder } from '../../core/storage/vault-folders.ts';
-import { DAY_MS } from '../../core/time/day.ts';
+import type { LockPolicy } from '#core/storage/object-lock.ts';
+import { findFolder } from '#core/storage/vault-folders.ts';
+import { DAY_MS } from '#core/time/day.ts';
 import { parseKey, RUN_KINDS } from './parse-key.ts';
 
 interface DatedObject {

@@ -1,15 +1,15 @@
 import type * as z from 'zod';
-import { serializeCanonicalJson, toCanonicalBytes } from '../../core/canonical.ts';
-import { defineError, ignoreError } from '../../core/errors.ts';
-import type { Sha256 } from '../../core/names.ts';
-import { MAX_VAULT_DOCUMENT_BYTES } from '../../core/parsing/input-limits.ts';
-import { describeJsonError, tryParseJson } from '../../core/parsing/json.ts';
-import { assertStorable, type SizeLimit } from '../../core/parsing/stored-limits.ts';
-import { parseKnownFields } from '../../core/parsing/unknown-fields.ts';
-import type { Signer } from '../../core/ports.ts';
-import { DELAYED_ORDER } from '../../core/sets/manifest.ts';
-import { ObjectTooLarge, type Vault } from '../../core/vault.ts';
-import { sha256 } from '../../io/crypto/digest.ts';
+import { serializeCanonicalJson, toCanonicalBytes } from '#core/canonical.ts';
+import { defineError, ignoreError } from '#core/errors.ts';
+import type { Sha256 } from '#core/names.ts';
+import { MAX_VAULT_DOCUMENT_BYTES } from '#core/parsing/input-limits.ts';
+import { describeJsonError, tryParseJson } from '#core/parsing/json.ts';
+import { assertStorable, type SizeLimit } from '#core/parsing/stored-limits.ts';
+import { parseKnownFields } from '#core/parsing/unknown-fields.ts';
+import type { Signer } from '#core/ports.ts';
+import { DELAYED_ORDER } from '#core/sets/manifest.ts';
+import { ObjectTooLarge, type Vault } from '#core/vault.ts';
+import { sha256 } from '#io/crypto/digest.ts';
 import { getSignatureKey } from '../layout/layout.ts';
 
 /** A document as it was read, with the digest of its bytes. */

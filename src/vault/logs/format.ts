@@ -1,10 +1,10 @@
 import * as z from 'zod';
-import { toCanonicalBytes } from '../../core/canonical.ts';
-import { ignoreError, ignoreViolation } from '../../core/errors.ts';
-import { NetworkName } from '../../core/names.ts';
-import { assertStoreOfNetwork } from '../../core/storage/foreign-vault.ts';
-import { ColdObject, type Vault } from '../../core/vault.ts';
-import { createUnknownFinding, type Finding } from '../../core/verify/proof.ts';
+import { toCanonicalBytes } from '#core/canonical.ts';
+import { ignoreError, ignoreViolation } from '#core/errors.ts';
+import { NetworkName } from '#core/names.ts';
+import { assertStoreOfNetwork } from '#core/storage/foreign-vault.ts';
+import { ColdObject, type Vault } from '#core/vault.ts';
+import { createUnknownFinding, type Finding } from '#core/verify/proof.ts';
 import { listFolderNames } from '../access/listing.ts';
 import { FORMAT_KEY } from '../layout/layout.ts';
 import { putDocumentIfAbsent, readDocument } from './documents.ts';

@@ -1,4 +1,4 @@
-import type { StoredObject, Vault } from '../../core/vault.ts';
+import type { StoredObject, Vault } from '#core/vault.ts';
 import { type CachedView, createCachedView } from '../access/cached-view.ts';
 import { getTombstoneKey, getTombstonesPrefix } from '../layout/layout.ts';
 

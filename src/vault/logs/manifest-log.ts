@@ -1,7 +1,7 @@
 import type * as z from 'zod';
-import { ChainManifest } from '../../core/chain/chain.ts';
-import { ChainDamaged, Manifest } from '../../core/sets/manifest.ts';
-import type { Vault } from '../../core/vault.ts';
+import { ChainManifest } from '#core/chain/chain.ts';
+import { ChainDamaged, Manifest } from '#core/sets/manifest.ts';
+import type { Vault } from '#core/vault.ts';
 import {
   type Attempt,
   getChainManifestKey,

@@ -1,9 +1,9 @@
 import type * as z from 'zod';
-import type { ErrorTexts } from '../../core/errors.ts';
-import { MAX_SEQ } from '../../core/names.ts';
-import type { Signer } from '../../core/ports.ts';
-import type { Vault } from '../../core/vault.ts';
-import { mapConcurrent } from '../../io/async/map-concurrent.ts';
+import type { ErrorTexts } from '#core/errors.ts';
+import { MAX_SEQ } from '#core/names.ts';
+import type { Signer } from '#core/ports.ts';
+import type { Vault } from '#core/vault.ts';
+import { mapConcurrent } from '#io/async/map-concurrent.ts';
 import { listNumberedKeys } from '../access/listing.ts';
 import { getNumberedKey, parseKeyNumber } from '../layout/layout.ts';
 import { type Document, putDocumentIfAbsent, readIfIntact } from './documents.ts';

@@ -1,14 +1,14 @@
 import type * as z from 'zod';
-import type { Sha256 } from '../../core/names.ts';
-import type { Signer } from '../../core/ports.ts';
-import type { Vault, VaultPorts } from '../../core/vault.ts';
-import { sha256 } from '../../io/crypto/digest.ts';
+import type { Sha256 } from '#core/names.ts';
+import type { Signer } from '#core/ports.ts';
+import type { Vault, VaultPorts } from '#core/vault.ts';
+import { sha256 } from '#io/crypto/digest.ts';
 import {
   computeKeyFingerprint,
   matchesKeyFingerprint,
   toCanonicalPem,
   verifySignature,
-} from '../../io/crypto/signatures.ts';
+} from '#io/crypto/signatures.ts';
 import { listKeys } from '../access/listing.ts';
 import { getEndorsementKey, getPublicKeyObjectKey, getSignatureKey, parseEndorsementKey } from '../layout/layout.ts';
 import { type Document, readIfIntact } from './documents.ts';

@@ -1,11 +1,11 @@
 import type * as z from 'zod';
-import { tryParseJson } from '../../core/parsing/json.ts';
-import { ChainDamaged, type Tombstone } from '../../core/sets/manifest.ts';
-import { ObjectTooLarge, type Vault } from '../../core/vault.ts';
-import type { KnownLog } from '../../core/verify/checkpoint.ts';
-import { isColdFinding } from '../../core/verify/cold.ts';
-import { createUnknownFinding, createViolation, type Finding } from '../../core/verify/proof.ts';
-import { mapConcurrent } from '../../io/async/map-concurrent.ts';
+import { tryParseJson } from '#core/parsing/json.ts';
+import { ChainDamaged, type Tombstone } from '#core/sets/manifest.ts';
+import { ObjectTooLarge, type Vault } from '#core/vault.ts';
+import type { KnownLog } from '#core/verify/checkpoint.ts';
+import { isColdFinding } from '#core/verify/cold.ts';
+import { createUnknownFinding, createViolation, type Finding } from '#core/verify/proof.ts';
+import { mapConcurrent } from '#io/async/map-concurrent.ts';
 import { toColdFindings } from '../access/cold.ts';
 import {
   getManifestKey,

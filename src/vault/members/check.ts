@@ -5,7 +5,7 @@ import {
   MemberRefused,
   MemberUnavailable,
   toMemberFault,
-} from '../../core/members/delivery.ts';
+} from '#core/members/delivery.ts';
 import {
   isAwaited,
   isDeliveryDue,
@@ -14,9 +14,9 @@ import {
   type Member,
   MemberActRefused,
   type MemberFault,
-} from '../../core/members/members.ts';
-import { toInstant } from '../../core/names.ts';
-import { mapConcurrent } from '../../io/async/map-concurrent.ts';
+} from '#core/members/members.ts';
+import { toInstant } from '#core/names.ts';
+import { mapConcurrent } from '#io/async/map-concurrent.ts';
 import { readCurrentRegistrationReceipts } from './deliveries.ts';
 import { findNewestDocumentSeq, RECEIPTS } from './documents.ts';
 import { type RegistryPorts, updateMember } from './members.ts';

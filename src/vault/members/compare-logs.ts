@@ -1,11 +1,11 @@
-import { ChainManifest } from '../../core/chain/chain.ts';
-import { defineError } from '../../core/errors.ts';
-import { tryParseJson } from '../../core/parsing/json.ts';
-import { parseKnownFields } from '../../core/parsing/unknown-fields.ts';
-import { Manifest } from '../../core/sets/manifest.ts';
-import { listFolders } from '../../core/storage/vault-folders.ts';
-import { ColdObject, type Vault } from '../../core/vault.ts';
-import { sha256 } from '../../io/crypto/digest.ts';
+import { ChainManifest } from '#core/chain/chain.ts';
+import { defineError } from '#core/errors.ts';
+import { tryParseJson } from '#core/parsing/json.ts';
+import { parseKnownFields } from '#core/parsing/unknown-fields.ts';
+import { Manifest } from '#core/sets/manifest.ts';
+import { listFolders } from '#core/storage/vault-folders.ts';
+import { ColdObject, type Vault } from '#core/vault.ts';
+import { sha256 } from '#io/crypto/digest.ts';
 import { isListedAlike } from '../access/cold.ts';
 import {
   getChainManifestsPrefix,

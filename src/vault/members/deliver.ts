@@ -1,13 +1,13 @@
-import { type Destination, isSubscribedToChain, toMemberFault } from '../../core/members/delivery.ts';
+import { type Destination, isSubscribedToChain, toMemberFault } from '#core/members/delivery.ts';
 import {
   isDeliveryDue,
   isDeliveryEnabled,
   type Member,
   MemberActRefused,
   type MemberFault,
-} from '../../core/members/members.ts';
-import { type DeliveryTotals } from '../../core/verify/delivery-totals.ts';
-import { mapConcurrent } from '../../io/async/map-concurrent.ts';
+} from '#core/members/members.ts';
+import { type DeliveryTotals } from '#core/verify/delivery-totals.ts';
+import { mapConcurrent } from '#io/async/map-concurrent.ts';
 import { FORMAT_KEY, getChainManifestKey } from '../layout/layout.ts';
 import { listVaultSubfolderNames } from '../logs/manifests.ts';
 import { checkMemberOrMarkDegraded, findLostFile } from './check.ts';

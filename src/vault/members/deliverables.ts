@@ -1,11 +1,11 @@
 import pLimit from 'p-limit';
-import { ChainRecord, HistoryDamaged } from '../../core/chain/chain.ts';
-import { LedgerholdError } from '../../core/errors.ts';
-import type { Cursor, Deliverable } from '../../core/members/delivery.ts';
-import type { Sha256 } from '../../core/names.ts';
-import type { Vault } from '../../core/vault.ts';
-import { sha256 } from '../../io/crypto/digest.ts';
-import { matchesKeyFingerprint, verifySignature } from '../../io/crypto/signatures.ts';
+import { ChainRecord, HistoryDamaged } from '#core/chain/chain.ts';
+import { LedgerholdError } from '#core/errors.ts';
+import type { Cursor, Deliverable } from '#core/members/delivery.ts';
+import type { Sha256 } from '#core/names.ts';
+import type { Vault } from '#core/vault.ts';
+import { sha256 } from '#io/crypto/digest.ts';
+import { matchesKeyFingerprint, verifySignature } from '#io/crypto/signatures.ts';
 import { listGenesisKeys, readEarlierGenesis, readStoredGenesis } from '../chain/genesis.ts';
 import { isChainKey } from '../files/uncited.ts';
 import { InvalidKey } from '../layout/keys.ts';

@@ -1,4 +1,4 @@
-import type { Vault } from '../../core/vault.ts';
+import type { Vault } from '#core/vault.ts';
 import { hasObjects } from '../access/listing.ts';
 
 /**

@@ -7,13 +7,13 @@ import {
   isCoveredByCursors,
   mergeChainCursors,
   NOTHING_DELIVERED,
-} from '../../core/members/delivery.ts';
-import type { Member } from '../../core/members/members.ts';
-import { toInstant } from '../../core/names.ts';
-import type { Vault } from '../../core/vault.ts';
-import { type DeliveryTotals } from '../../core/verify/delivery-totals.ts';
-import { mapConcurrent } from '../../io/async/map-concurrent.ts';
-import { sha256 } from '../../io/crypto/digest.ts';
+} from '#core/members/delivery.ts';
+import type { Member } from '#core/members/members.ts';
+import { toInstant } from '#core/names.ts';
+import type { Vault } from '#core/vault.ts';
+import { type DeliveryTotals } from '#core/verify/delivery-totals.ts';
+import { mapConcurrent } from '#io/async/map-concurrent.ts';
+import { sha256 } from '#io/crypto/digest.ts';
 import { FORMAT_KEY, getDeliveryReceiptKey, isGenesisKey } from '../layout/layout.ts';
 import type { Document } from '../logs/documents.ts';
 import { appendToLog } from '../logs/numbered.ts';

@@ -13,14 +13,14 @@ import {
   mergeChainCursors,
   type Stored,
   wantsChainFiles,
-} from '../../core/members/delivery.ts';
-import type { Member, MemberFault } from '../../core/members/members.ts';
-import { toInstant } from '../../core/names.ts';
-import { MAX_VAULT_DOCUMENT_BYTES } from '../../core/parsing/input-limits.ts';
-import { ColdObject } from '../../core/vault.ts';
-import { type DeliveryTotals } from '../../core/verify/delivery-totals.ts';
-import { computeStreamSha256 } from '../../io/crypto/digest.ts';
-import { tapSha256 } from '../../io/crypto/hash-stream.ts';
+} from '#core/members/delivery.ts';
+import type { Member, MemberFault } from '#core/members/members.ts';
+import { toInstant } from '#core/names.ts';
+import { MAX_VAULT_DOCUMENT_BYTES } from '#core/parsing/input-limits.ts';
+import { ColdObject } from '#core/vault.ts';
+import { type DeliveryTotals } from '#core/verify/delivery-totals.ts';
+import { computeStreamSha256 } from '#io/crypto/digest.ts';
+import { tapSha256 } from '#io/crypto/hash-stream.ts';
 import type { SigningPorts } from '../logs/trust.ts';
 import { type DeliveryUnit, isDamageError } from './deliverables.ts';
 import { appendReceipt, type DeliveredState } from './deliveries.ts';

@@ -1,7 +1,7 @@
 import pLimit, { type LimitFunction } from 'p-limit';
-import { createForeignHistoryFault, createUnreadableHistoryFault } from '../../core/members/delivery.ts';
-import type { MemberFault } from '../../core/members/members.ts';
-import { ColdObject, type Vault, type VaultPorts } from '../../core/vault.ts';
+import { createForeignHistoryFault, createUnreadableHistoryFault } from '#core/members/delivery.ts';
+import type { MemberFault } from '#core/members/members.ts';
+import { ColdObject, type Vault, type VaultPorts } from '#core/vault.ts';
 import type { CachedView } from '../access/cached-view.ts';
 import { assertThawed } from '../access/cold.ts';
 import { listKeys } from '../access/listing.ts';

@@ -1,10 +1,10 @@
 import type * as z from 'zod';
-import { DeliveryReceipt } from '../../core/members/delivery.ts';
-import type { Member } from '../../core/members/members.ts';
-import { ReadBack } from '../../core/members/read-back.ts';
-import type { Vault } from '../../core/vault.ts';
-import { memoize } from '../../io/async/memoize.ts';
-import { verifySignature } from '../../io/crypto/signatures.ts';
+import { DeliveryReceipt } from '#core/members/delivery.ts';
+import type { Member } from '#core/members/members.ts';
+import { ReadBack } from '#core/members/read-back.ts';
+import type { Vault } from '#core/vault.ts';
+import { memoize } from '#io/async/memoize.ts';
+import { verifySignature } from '#io/crypto/signatures.ts';
 import { getDeliveriesPrefix, getNumberedKey, getReadBacksPrefix, getSignatureKey } from '../layout/layout.ts';
 import { type Document, NotADocument, readDocument } from '../logs/documents.ts';
 import { findNewestNumber, type PutRecord, toLog } from '../logs/numbered.ts';

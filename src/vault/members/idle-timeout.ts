@@ -1,5 +1,5 @@
 import { setTimeout } from 'node:timers/promises';
-import { type Destination, MemberUnavailable } from '../../core/members/delivery.ts';
+import { type Destination, MemberUnavailable } from '#core/members/delivery.ts';
 import { withAbortSignal } from '../transfer/blocks.ts';
 
 /** A clock in milliseconds, with any starting point. */

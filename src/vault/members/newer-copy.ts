@@ -1,10 +1,10 @@
-import { ChainManifest } from '../../core/chain/chain.ts';
-import { tryOrUndefined } from '../../core/errors.ts';
-import { createForeignHistoryFault, type Destination, isSubscribedToChain } from '../../core/members/delivery.ts';
-import type { Member, MemberFault } from '../../core/members/members.ts';
-import type { Vault } from '../../core/vault.ts';
-import { sha256 } from '../../io/crypto/digest.ts';
-import { matchesKeyFingerprint, verifySignature } from '../../io/crypto/signatures.ts';
+import { ChainManifest } from '#core/chain/chain.ts';
+import { tryOrUndefined } from '#core/errors.ts';
+import { createForeignHistoryFault, type Destination, isSubscribedToChain } from '#core/members/delivery.ts';
+import type { Member, MemberFault } from '#core/members/members.ts';
+import type { Vault } from '#core/vault.ts';
+import { sha256 } from '#io/crypto/digest.ts';
+import { matchesKeyFingerprint, verifySignature } from '#io/crypto/signatures.ts';
 import { getChainManifestKey, getPublicKeyObjectKey, getSignatureKey } from '../layout/layout.ts';
 import { NotADocument, parseCanonicalDocument } from '../logs/documents.ts';
 import { listVaultSubfolderNames } from '../logs/manifests.ts';

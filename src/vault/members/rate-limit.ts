@@ -1,4 +1,4 @@
-import type { Destination } from '../../core/members/delivery.ts';
+import type { Destination } from '#core/members/delivery.ts';
 import { limitReadAhead, type RateLimit } from '../transfer/rate-limit.ts';
 import type { DeliverPorts } from './deliver.ts';
 

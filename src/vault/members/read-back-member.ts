@@ -1,6 +1,6 @@
-import { MemberRefused, MemberUnavailable, toMemberFault } from '../../core/members/delivery.ts';
-import { isDeliveryDue, type Member, MemberActRefused, type MemberFault } from '../../core/members/members.ts';
-import { allowsReadBack, findNextReadBackPosition, isReadBackDue } from '../../core/members/read-back.ts';
+import { MemberRefused, MemberUnavailable, toMemberFault } from '#core/members/delivery.ts';
+import { isDeliveryDue, type Member, MemberActRefused, type MemberFault } from '#core/members/members.ts';
+import { allowsReadBack, findNextReadBackPosition, isReadBackDue } from '#core/members/read-back.ts';
 import type { SigningPorts } from '../logs/trust.ts';
 import { type CheckPorts, runDestinationCheck } from './check.ts';
 import { updateMember } from './members.ts';

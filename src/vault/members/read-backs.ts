@@ -1,6 +1,6 @@
-import type { Member } from '../../core/members/members.ts';
-import { READ_BACK_DAYS, type ReadBack } from '../../core/members/read-back.ts';
-import type { Vault } from '../../core/vault.ts';
+import type { Member } from '#core/members/members.ts';
+import { READ_BACK_DAYS, type ReadBack } from '#core/members/read-back.ts';
+import type { Vault } from '#core/vault.ts';
 import type { Document } from '../logs/documents.ts';
 import { appendToLog } from '../logs/numbered.ts';
 import type { SigningPorts } from '../logs/trust.ts';

@@ -5,12 +5,12 @@ import {
   type Delivered,
   type Destination,
   MemberRefused,
-} from '../../core/members/delivery.ts';
-import type { Member } from '../../core/members/members.ts';
-import { getReadBackDayIndex, READ_BACK_DAYS, type ReadBackPosition } from '../../core/members/read-back.ts';
-import { toInstant } from '../../core/names.ts';
-import { ColdObject } from '../../core/vault.ts';
-import { sha256 } from '../../io/crypto/digest.ts';
+} from '#core/members/delivery.ts';
+import type { Member } from '#core/members/members.ts';
+import { getReadBackDayIndex, READ_BACK_DAYS, type ReadBackPosition } from '#core/members/read-back.ts';
+import { toInstant } from '#core/names.ts';
+import { ColdObject } from '#core/vault.ts';
+import { sha256 } from '#io/crypto/digest.ts';
 import { readCurrentRegistrationReceipts } from './deliveries.ts';
 import type { DeliveryPorts } from './delivery-walk.ts';
 import { findNewestDocumentSeq, RECEIPTS } from './documents.ts';

@@ -1,12 +1,7 @@
-import {
-  createTamperedFault,
-  type Destination,
-  MemberRefused,
-  MemberUnavailable,
-} from '../../core/members/delivery.ts';
-import type { MemberFault } from '../../core/members/members.ts';
-import { KeyTaken, type Vault, VaultUnavailable } from '../../core/vault.ts';
-import { computeStreamSha256 } from '../../io/crypto/digest.ts';
+import { createTamperedFault, type Destination, MemberRefused, MemberUnavailable } from '#core/members/delivery.ts';
+import type { MemberFault } from '#core/members/members.ts';
+import { KeyTaken, type Vault, VaultUnavailable } from '#core/vault.ts';
+import { computeStreamSha256 } from '#io/crypto/digest.ts';
 
 const CANARY = 'canary/store.txt';
 

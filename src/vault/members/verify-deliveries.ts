@@ -1,16 +1,16 @@
-import { type DeliveryReceipt, READ_BACK_FAULTS } from '../../core/members/delivery.ts';
-import type { ReadBack } from '../../core/members/read-back.ts';
+import { type DeliveryReceipt, READ_BACK_FAULTS } from '#core/members/delivery.ts';
+import type { ReadBack } from '#core/members/read-back.ts';
 import {
   type DeliverableIndex,
   type ManifestUnit,
   type ReceiptContext,
   verifyDeliveryReceipt,
   verifyReadBackFollowsPrevious,
-} from '../../core/members/verify-receipts.ts';
-import { isDocument } from '../../core/storage/thaw.ts';
-import { formatCount } from '../../core/text/format-count.ts';
-import type { Vault } from '../../core/vault.ts';
-import { createColdFinding } from '../../core/verify/cold.ts';
+} from '#core/members/verify-receipts.ts';
+import { isDocument } from '#core/storage/thaw.ts';
+import { formatCount } from '#core/text/format-count.ts';
+import type { Vault } from '#core/vault.ts';
+import { createColdFinding } from '#core/verify/cold.ts';
 import {
   createCappedFindingCollector,
   createNote,
@@ -19,10 +19,10 @@ import {
   type Finding,
   type FindingCollector,
   getWorstFindingStatus,
-} from '../../core/verify/proof.ts';
-import type { MemberReport } from '../../core/verify/verify-report.ts';
-import { mapConcurrent } from '../../io/async/map-concurrent.ts';
-import { memoizeFirstCall } from '../../io/async/memoize.ts';
+} from '#core/verify/proof.ts';
+import type { MemberReport } from '#core/verify/verify-report.ts';
+import { mapConcurrent } from '#io/async/map-concurrent.ts';
+import { memoizeFirstCall } from '#io/async/memoize.ts';
 import { toColdFindings } from '../access/cold.ts';
 import { buildDeliverableObjectIndex } from '../chain/shared-objects.ts';
 import { FORMAT_KEY, getDeliveryReceiptKey, getDestinationMarkerKey, getReadBackKey } from '../layout/layout.ts';

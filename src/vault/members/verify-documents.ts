@@ -1,5 +1,5 @@
-import type { Vault } from '../../core/vault.ts';
-import { createViolation, type Finding } from '../../core/verify/proof.ts';
+import type { Vault } from '#core/vault.ts';
+import { createViolation, type Finding } from '#core/verify/proof.ts';
 import { getNumberedKey, parseKeyNumber } from '../layout/layout.ts';
 import type { Document } from '../logs/documents.ts';
 import type { EvidenceReader } from '../logs/trust.ts';

@@ -1,7 +1,7 @@
 /** Names the backups that stay only because they have no copy, for the checks and for the renewal of locks. */
 
-import type { Vault } from '../../core/vault.ts';
-import { sha256 } from '../../io/crypto/digest.ts';
+import type { Vault } from '#core/vault.ts';
+import { sha256 } from '#io/crypto/digest.ts';
 import { type Attempt, getAttemptPrefix } from '../layout/layout.ts';
 import { parseAttempt } from '../layout/parse-key.ts';
 import { appendMarker, type Marker, readNewestMarker } from '../records/markers.ts';

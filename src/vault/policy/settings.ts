@@ -3,11 +3,11 @@
  * retention's state, where the checks and release 0.9.0 read them, and a week begins when the store receives one.
  */
 
-import { isSameJson } from '../../core/canonical.ts';
-import type { RetentionSettings } from '../../core/decision/settings.ts';
-import { COPY_DRILLS_PREFIX } from '../../core/drills/copies.ts';
-import type { VaultRole } from '../../core/evidence/record.ts';
-import { toInstant } from '../../core/names.ts';
+import { isSameJson } from '#core/canonical.ts';
+import type { RetentionSettings } from '#core/decision/settings.ts';
+import { COPY_DRILLS_PREFIX } from '#core/drills/copies.ts';
+import type { VaultRole } from '#core/evidence/record.ts';
+import { toInstant } from '#core/names.ts';
 import {
   advanceEarlierSettings,
   countBackups,
@@ -16,10 +16,10 @@ import {
   NO_SETTINGS_RECORD,
   type NodeEffects,
   SettingsRecord,
-} from '../../core/retention/settings-record.ts';
-import { keepsAll } from '../../core/sets/retention-policy.ts';
-import { ALL_NODES, type EarlierRules, judgeWeek, pickLongRules } from '../../core/sets/retention-state.ts';
-import { type Vault, VaultUnavailable } from '../../core/vault.ts';
+} from '#core/retention/settings-record.ts';
+import { keepsAll } from '#core/sets/retention-policy.ts';
+import { ALL_NODES, type EarlierRules, judgeWeek, pickLongRules } from '#core/sets/retention-state.ts';
+import { type Vault, VaultUnavailable } from '#core/vault.ts';
 import { openTaskState, type StatePlace, type TaskState } from '../records/task-state.ts';
 import { openRetentionLog, type RetentionLog, updateVaultState } from './state.ts';
 

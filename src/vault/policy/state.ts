@@ -1,12 +1,12 @@
-import type { VaultRole } from '../../core/evidence/record.ts';
-import { toInstant } from '../../core/names.ts';
+import type { VaultRole } from '#core/evidence/record.ts';
+import { toInstant } from '#core/names.ts';
 import {
   type EarlierRules,
   NO_RETENTION_STATE,
   RetentionState,
   type VaultState,
   WEEK_MS,
-} from '../../core/sets/retention-state.ts';
+} from '#core/sets/retention-state.ts';
 import { openTaskState, type StatePlace, type TaskState } from '../records/task-state.ts';
 
 export type RetentionLog = TaskState<RetentionState>;

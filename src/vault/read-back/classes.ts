@@ -1,6 +1,6 @@
-import type { ChargedFiles } from '../../core/storage/storage-classes.ts';
-import { isDocument } from '../../core/storage/thaw.ts';
-import type { StoredObject, Vault } from '../../core/vault.ts';
+import type { ChargedFiles } from '#core/storage/storage-classes.ts';
+import { isDocument } from '#core/storage/thaw.ts';
+import type { StoredObject, Vault } from '#core/vault.ts';
 import { forwardVault } from '../access/forward.ts';
 import { getFolder, parseBlockRange } from '../layout/layout.ts';
 

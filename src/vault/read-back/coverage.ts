@@ -1,8 +1,8 @@
-import { type ReadFigures } from '../../core/checks/findings.ts';
-import { listDamage } from '../../core/evidence/queries.ts';
-import type { Evidence, VaultRole } from '../../core/evidence/record.ts';
-import { isInRepository } from '../../core/kinds/kinds.ts';
-import { computeReadFigures, toOffFigures, type VaultReads } from '../../core/read-back/figures.ts';
+import { type ReadFigures } from '#core/checks/findings.ts';
+import { listDamage } from '#core/evidence/queries.ts';
+import type { Evidence, VaultRole } from '#core/evidence/record.ts';
+import { isInRepository } from '#core/kinds/kinds.ts';
+import { computeReadFigures, toOffFigures, type VaultReads } from '#core/read-back/figures.ts';
 import {
   addRecordedRead,
   countWaitingDays,
@@ -11,9 +11,9 @@ import {
   ReadRegister,
   type TrackedBackup,
   type VaultRegister,
-} from '../../core/read-back/register.ts';
-import { DAY_MS } from '../../core/time/day.ts';
-import type { Vault } from '../../core/vault.ts';
+} from '#core/read-back/register.ts';
+import { DAY_MS } from '#core/time/day.ts';
+import type { Vault } from '#core/vault.ts';
 import type { Trust } from '../logs/trust.ts';
 import { openTaskState, type StatePlace, type TaskState } from '../records/task-state.ts';
 import { readAcceptedLosses } from '../sets/accepted-losses.ts';

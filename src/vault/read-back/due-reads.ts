@@ -1,10 +1,10 @@
-import { mayHaveForgottenRead } from '../../core/evidence/due.ts';
-import { getReadAt } from '../../core/evidence/queries.ts';
-import { VaultRole } from '../../core/evidence/record.ts';
-import { findPostponed } from '../../core/read-back/charged.ts';
-import { forecastBackups, type ReadLoad } from '../../core/read-back/forecast.ts';
-import { type DueRead, LONG_KEPT_DAYS } from '../../core/read-back/queue.ts';
-import type { TrackedBackup } from '../../core/read-back/register.ts';
+import { mayHaveForgottenRead } from '#core/evidence/due.ts';
+import { getReadAt } from '#core/evidence/queries.ts';
+import { VaultRole } from '#core/evidence/record.ts';
+import { findPostponed } from '#core/read-back/charged.ts';
+import { forecastBackups, type ReadLoad } from '#core/read-back/forecast.ts';
+import { type DueRead, LONG_KEPT_DAYS } from '#core/read-back/queue.ts';
+import type { TrackedBackup } from '#core/read-back/register.ts';
 import { createSeqRange } from '../access/concurrency.ts';
 import { openRetentionLog } from '../policy/state.ts';
 import { hasCopy, listEndedDamage } from '../sets/stored.ts';

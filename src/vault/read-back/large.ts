@@ -1,10 +1,10 @@
 import * as z from 'zod';
-import { STALE_SECONDS } from '../../core/evidence/queries.ts';
-import { VaultRole } from '../../core/evidence/record.ts';
-import { Instant, Sha256, toInstant } from '../../core/names.ts';
-import { getAgeSeconds } from '../../core/time/age.ts';
-import type { VaultPorts } from '../../core/vault.ts';
-import { sha256 } from '../../io/crypto/digest.ts';
+import { STALE_SECONDS } from '#core/evidence/queries.ts';
+import { VaultRole } from '#core/evidence/record.ts';
+import { Instant, Sha256, toInstant } from '#core/names.ts';
+import { getAgeSeconds } from '#core/time/age.ts';
+import type { VaultPorts } from '#core/vault.ts';
+import { sha256 } from '#io/crypto/digest.ts';
 import type { CitedObject } from '../files/cited-objects.ts';
 import type { EvidenceWriter } from '../records/evidence.ts';
 import { openTaskState, type TaskState } from '../records/task-state.ts';

@@ -1,8 +1,8 @@
-import { addResults } from '../../core/evidence/add-results.ts';
-import { VaultRole } from '../../core/evidence/record.ts';
-import { toInstant } from '../../core/names.ts';
-import { findSufficientBudget } from '../../core/read-back/estimate.ts';
-import { type Turns, URGENT_DAYS } from '../../core/read-back/queue.ts';
+import { addResults } from '#core/evidence/add-results.ts';
+import { VaultRole } from '#core/evidence/record.ts';
+import { toInstant } from '#core/names.ts';
+import { findSufficientBudget } from '#core/read-back/estimate.ts';
+import { type Turns, URGENT_DAYS } from '#core/read-back/queue.ts';
 import {
   type Advice,
   addRecordedRead,
@@ -12,8 +12,8 @@ import {
   listTrackedBackups,
   type ReadRegister,
   type VaultRegister,
-} from '../../core/read-back/register.ts';
-import { WEEK_MS } from '../../core/sets/retention-state.ts';
+} from '#core/read-back/register.ts';
+import { WEEK_MS } from '#core/sets/retention-state.ts';
 import { isUnvisited } from './coverage.ts';
 import type { DueReads } from './due-reads.ts';
 import { measureChainFiles, measureSets } from './load.ts';

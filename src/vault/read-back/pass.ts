@@ -1,8 +1,8 @@
-import { LedgerholdError } from '../../core/errors.ts';
-import type { RepositoryContents } from '../../core/evidence/due.ts';
-import type { Result, VaultRole } from '../../core/evidence/record.ts';
-import type { Lane } from '../../core/read-back/queue.ts';
-import type { TrackedBackup } from '../../core/read-back/register.ts';
+import { LedgerholdError } from '#core/errors.ts';
+import type { RepositoryContents } from '#core/evidence/due.ts';
+import type { Result, VaultRole } from '#core/evidence/record.ts';
+import type { Lane } from '#core/read-back/queue.ts';
+import type { TrackedBackup } from '#core/read-back/register.ts';
 import type { EvidenceWriter } from '../records/evidence.ts';
 import type { ProgressLog } from './large.ts';
 import type { NodeOutlook } from './load.ts';

@@ -1,4 +1,4 @@
-import type { Vault, VaultJanitor } from '../../core/vault.ts';
+import type { Vault, VaultJanitor } from '#core/vault.ts';
 import { copyObjectOrMarkDamaged } from '../copies/copy-object.ts';
 import { type CitedObject, hashObject } from '../files/cited-objects.ts';
 import { removeObject } from '../files/remove.ts';

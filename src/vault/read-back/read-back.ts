@@ -1,8 +1,8 @@
-import { LedgerholdError } from '../../core/errors.ts';
-import { getBytesReadToday, isRepositoryReadDue } from '../../core/evidence/due.ts';
-import { chooseLane, createReadQueue, NO_TURNS, PATIENT_DAYS, type ReadQueue } from '../../core/read-back/queue.ts';
-import { countWaitingDays, formatUtcDay } from '../../core/read-back/register.ts';
-import { isLossAccepted } from '../../core/sets/accepted-loss.ts';
+import { LedgerholdError } from '#core/errors.ts';
+import { getBytesReadToday, isRepositoryReadDue } from '#core/evidence/due.ts';
+import { chooseLane, createReadQueue, NO_TURNS, PATIENT_DAYS, type ReadQueue } from '#core/read-back/queue.ts';
+import { countWaitingDays, formatUtcDay } from '#core/read-back/register.ts';
+import { isLossAccepted } from '#core/sets/accepted-loss.ts';
 import { getPublicKeyObjectKey } from '../layout/layout.ts';
 import { readVaultFormat } from '../logs/format.ts';
 import { compareLog, getNodeLogs, isBehindOrForked } from '../members/compare-logs.ts';

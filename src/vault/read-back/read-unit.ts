@@ -1,6 +1,6 @@
-import { ignoreError } from '../../core/errors.ts';
-import type { Result, VaultRole } from '../../core/evidence/record.ts';
-import { ColdObject, type Vault, VaultUnavailable } from '../../core/vault.ts';
+import { ignoreError } from '#core/errors.ts';
+import type { Result, VaultRole } from '#core/evidence/record.ts';
+import { ColdObject, type Vault, VaultUnavailable } from '#core/vault.ts';
 import { type CitedObject, hashObject } from '../files/cited-objects.ts';
 import { FORMAT_KEY, getTombstoneKey } from '../layout/layout.ts';
 import { readEvidence } from '../records/evidence.ts';

@@ -1,9 +1,9 @@
-import { ignoreError } from '../../core/errors.ts';
-import { countDaysSince } from '../../core/evidence/due.ts';
-import type { VaultRole } from '../../core/evidence/record.ts';
-import { listData } from '../../core/kinds/kinds.ts';
-import { type Instant, toInstant } from '../../core/names.ts';
-import { getChainRereadDays } from '../../core/read-back/charged.ts';
+import { ignoreError } from '#core/errors.ts';
+import { countDaysSince } from '#core/evidence/due.ts';
+import type { VaultRole } from '#core/evidence/record.ts';
+import { listData } from '#core/kinds/kinds.ts';
+import { type Instant, toInstant } from '#core/names.ts';
+import { getChainRereadDays } from '#core/read-back/charged.ts';
 import {
   addRecordedRead,
   formatUtcDay,
@@ -11,12 +11,12 @@ import {
   type ReadRegister,
   type Storage,
   type TrackedBackup,
-} from '../../core/read-back/register.ts';
-import type { Manifest } from '../../core/sets/manifest.ts';
-import type { ChargedFiles } from '../../core/storage/storage-classes.ts';
-import { isInFuture } from '../../core/time/future.ts';
-import { type Vault, VaultUnavailable } from '../../core/vault.ts';
-import { mapConcurrent } from '../../io/async/map-concurrent.ts';
+} from '#core/read-back/register.ts';
+import type { Manifest } from '#core/sets/manifest.ts';
+import type { ChargedFiles } from '#core/storage/storage-classes.ts';
+import { isInFuture } from '#core/time/future.ts';
+import { type Vault, VaultUnavailable } from '#core/vault.ts';
+import { mapConcurrent } from '#io/async/map-concurrent.ts';
 import { withResolvedTiers } from '../access/cold.ts';
 import { createSeqRange, filterConcurrent } from '../access/concurrency.ts';
 import { listCitedObjects } from '../files/cited-objects.ts';

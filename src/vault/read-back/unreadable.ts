@@ -1,8 +1,8 @@
-import { BACKUP_UNREADABLE, type Evidence, type TaskFailure } from '../../core/evidence/record.ts';
-import { countWaitingDays } from '../../core/read-back/register.ts';
-import { DAY_MS } from '../../core/time/day.ts';
-import { VaultUnavailable } from '../../core/vault.ts';
-import { isServerOutage, listErrorCodes } from '../../io/async/outages.ts';
+import { BACKUP_UNREADABLE, type Evidence, type TaskFailure } from '#core/evidence/record.ts';
+import { countWaitingDays } from '#core/read-back/register.ts';
+import { DAY_MS } from '#core/time/day.ts';
+import { VaultUnavailable } from '#core/vault.ts';
+import { isServerOutage, listErrorCodes } from '#io/async/outages.ts';
 import type { Pass } from './pass.ts';
 
 const isRefusal = (error: unknown): boolean =>

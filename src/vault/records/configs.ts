@@ -1,11 +1,11 @@
 import * as z from 'zod';
-import { toCanonicalBytes } from '../../core/canonical.ts';
-import { Instant, NetworkName, NodeName, Sha256 } from '../../core/names.ts';
-import type { Signer } from '../../core/ports.ts';
-import { Encoding } from '../../core/sets/receipts.ts';
-import type { Vault } from '../../core/vault.ts';
-import { createViolation, type Finding } from '../../core/verify/proof.ts';
-import { sha256 } from '../../io/crypto/digest.ts';
+import { toCanonicalBytes } from '#core/canonical.ts';
+import { Instant, NetworkName, NodeName, Sha256 } from '#core/names.ts';
+import type { Signer } from '#core/ports.ts';
+import { Encoding } from '#core/sets/receipts.ts';
+import type { Vault } from '#core/vault.ts';
+import { createViolation, type Finding } from '#core/verify/proof.ts';
+import { sha256 } from '#io/crypto/digest.ts';
 import { toColdFindings } from '../access/cold.ts';
 import { listKeys } from '../access/listing.ts';
 import { CONFIGS_PREFIX, getConfigKey, parseConfigNumber } from '../layout/layout.ts';

@@ -1,13 +1,13 @@
-import { type NetworkName, NodeName, toInstant } from '../../core/names.ts';
+import { type NetworkName, NodeName, toInstant } from '#core/names.ts';
 import {
   type CopyJanitor,
   type CopyRecord,
   CopyRemoval,
   DATABASE_COPIES_PREFIX,
   DatabaseCopy,
-} from '../../core/restore/database-copy.ts';
-import { NoSuchKey, type Vault } from '../../core/vault.ts';
-import { mapConcurrent } from '../../io/async/map-concurrent.ts';
+} from '#core/restore/database-copy.ts';
+import { NoSuchKey, type Vault } from '#core/vault.ts';
+import { mapConcurrent } from '#io/async/map-concurrent.ts';
 import { type Document, NotADocument, putSigned, readDocument } from '../logs/documents.ts';
 import { isSignedByTrustedKey, type SigningPorts, storeSignerPublicKey, type Trust } from '../logs/trust.ts';
 

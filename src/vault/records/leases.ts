@@ -1,9 +1,9 @@
-import { toCanonicalBytes } from '../../core/canonical.ts';
-import { Fence, NodeName, type Sha256, Slot, toInstant } from '../../core/names.ts';
-import { Lease } from '../../core/sets/manifest.ts';
-import { decideSlotClaim, LEASE_SECONDS, needsRenewal, StaleFence } from '../../core/sets/slot.ts';
-import type { Vault, VaultPorts } from '../../core/vault.ts';
-import { sha256 } from '../../io/crypto/digest.ts';
+import { toCanonicalBytes } from '#core/canonical.ts';
+import { Fence, NodeName, type Sha256, Slot, toInstant } from '#core/names.ts';
+import { Lease } from '#core/sets/manifest.ts';
+import { decideSlotClaim, LEASE_SECONDS, needsRenewal, StaleFence } from '#core/sets/slot.ts';
+import type { Vault, VaultPorts } from '#core/vault.ts';
+import { sha256 } from '#io/crypto/digest.ts';
 import { listNumberedKeys } from '../access/listing.ts';
 import { type Attempt, getLeaseKey, getLeasesPrefix } from '../layout/layout.ts';
 import { type Document, NotADocument, readDocument } from '../logs/documents.ts';

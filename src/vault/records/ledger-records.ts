@@ -1,9 +1,9 @@
 import type * as z from 'zod';
-import { defineError } from '../../core/errors.ts';
-import type { NetworkName, NodeName } from '../../core/names.ts';
-import type { ByteFilter, Encryption, Signer } from '../../core/ports.ts';
-import type { Vault, VaultJanitor } from '../../core/vault.ts';
-import type { LedgerRecords } from '../../protocols/contracts/ledger-records.ts';
+import { defineError } from '#core/errors.ts';
+import type { NetworkName, NodeName } from '#core/names.ts';
+import type { ByteFilter, Encryption, Signer } from '#core/ports.ts';
+import type { Vault, VaultJanitor } from '#core/vault.ts';
+import type { LedgerRecords } from '#protocols/contracts/ledger-records.ts';
 import { listKeys } from '../access/listing.ts';
 import { removeObject } from '../files/remove.ts';
 import { getLedgerRecordKey } from '../layout/layout.ts';

@@ -1,8 +1,8 @@
-import { MAX_MAINTENANCE_SECONDS, type Maintenance, MaintenanceRecord } from '../../core/alarms/maintenance.ts';
-import { defineError } from '../../core/errors.ts';
-import { MAX_SEQ, type NetworkName, toInstant } from '../../core/names.ts';
-import { isInFuture } from '../../core/time/future.ts';
-import type { Vault } from '../../core/vault.ts';
+import { MAX_MAINTENANCE_SECONDS, type Maintenance, MaintenanceRecord } from '#core/alarms/maintenance.ts';
+import { defineError } from '#core/errors.ts';
+import { MAX_SEQ, type NetworkName, toInstant } from '#core/names.ts';
+import { isInFuture } from '#core/time/future.ts';
+import type { Vault } from '#core/vault.ts';
 import { NEWEST_KEYS } from '../access/listing.ts';
 import { getMaintenanceKey, MAINTENANCE_PREFIX, parseKeyNumber } from '../layout/layout.ts';
 import { initOrAssertVaultNetwork } from '../logs/format.ts';

@@ -1,7 +1,7 @@
 /** A log of empty objects whose names are their content. One listing reads it, even for a role that may read no file. */
 
-import { MAX_SEQ } from '../../core/names.ts';
-import type { Vault } from '../../core/vault.ts';
+import { MAX_SEQ } from '#core/names.ts';
+import type { Vault } from '#core/vault.ts';
 import { isPlausibleNumber } from '../logs/numbered.ts';
 
 export interface Marker {

@@ -1,6 +1,6 @@
 import * as z from 'zod';
-import { MESSAGES_PREFIX, OpenProblem } from '../../core/checks/messages.ts';
-import type { Vault } from '../../core/vault.ts';
+import { MESSAGES_PREFIX, OpenProblem } from '#core/checks/messages.ts';
+import type { Vault } from '#core/vault.ts';
 import { readIfIntact } from '../logs/documents.ts';
 import { appendRecord, findNewestNumber, toLog } from '../logs/numbered.ts';
 

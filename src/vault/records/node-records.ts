@@ -1,11 +1,11 @@
 import type * as z from 'zod';
-import { StoredSettings } from '../../core/chain/settings.ts';
-import { RestoreEntry } from '../../core/restore/restore-log.ts';
-import { Takeover } from '../../core/restore/takeover.ts';
-import { Hold } from '../../core/sets/hold.ts';
-import { Rollback } from '../../core/sets/rollback.ts';
-import type { FolderOfKind } from '../../core/storage/vault-folders.ts';
-import { ScheduleRecord } from '../../core/time/recorded-schedule.ts';
+import { StoredSettings } from '#core/chain/settings.ts';
+import { RestoreEntry } from '#core/restore/restore-log.ts';
+import { Takeover } from '#core/restore/takeover.ts';
+import { Hold } from '#core/sets/hold.ts';
+import { Rollback } from '#core/sets/rollback.ts';
+import type { FolderOfKind } from '#core/storage/vault-folders.ts';
+import { ScheduleRecord } from '#core/time/recorded-schedule.ts';
 
 /** The fields that a node's numbered records have in common. */
 export interface NodeRecord {

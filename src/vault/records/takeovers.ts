@@ -1,5 +1,5 @@
-import { Takeover } from '../../core/restore/takeover.ts';
-import type { Vault } from '../../core/vault.ts';
+import { Takeover } from '#core/restore/takeover.ts';
+import type { Vault } from '#core/vault.ts';
 import { getTakeoverKey, getTakeoversPrefix } from '../layout/layout.ts';
 import { NotADocument, readDocument } from '../logs/documents.ts';
 import { appendRecord, findNewestNumber, toLog } from '../logs/numbered.ts';

@@ -1,8 +1,8 @@
 import { isDeepStrictEqual } from 'node:util';
 import * as z from 'zod';
-import { MAX_SEQ, Seq, Sha256 } from '../../core/names.ts';
-import type { Signer } from '../../core/ports.ts';
-import type { Vault } from '../../core/vault.ts';
+import { MAX_SEQ, Seq, Sha256 } from '#core/names.ts';
+import type { Signer } from '#core/ports.ts';
+import type { Vault } from '#core/vault.ts';
 import { getEvidenceKey } from '../layout/layout.ts';
 import { readIfIntact } from '../logs/documents.ts';
 import { assertVaultNetwork } from '../logs/format.ts';

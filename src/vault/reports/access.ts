@@ -1,10 +1,10 @@
-import { readOrElse } from '../../core/errors.ts';
-import { type KeyAccess, truncateText } from '../../core/reports/report.ts';
-import { formatSetRanges } from '../../core/rotation/format-set-ranges.ts';
-import { listEncryptingKmsKeys } from '../../core/rotation/node-keys.ts';
-import type { Manifest } from '../../core/sets/manifest.ts';
-import { getRecipients } from '../../core/sets/recipients.ts';
-import { mapConcurrent } from '../../io/async/map-concurrent.ts';
+import { readOrElse } from '#core/errors.ts';
+import { type KeyAccess, truncateText } from '#core/reports/report.ts';
+import { formatSetRanges } from '#core/rotation/format-set-ranges.ts';
+import { listEncryptingKmsKeys } from '#core/rotation/node-keys.ts';
+import type { Manifest } from '#core/sets/manifest.ts';
+import { getRecipients } from '#core/sets/recipients.ts';
+import { mapConcurrent } from '#io/async/map-concurrent.ts';
 import { NODE_FILES, readIdentityLog } from '../chain/identity.ts';
 import { readNodeFileAccess } from '../chain/node-file-access.ts';
 import { listKeptRows, type ReportedNode, type ReportFacts } from './backups.ts';

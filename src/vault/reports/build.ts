@@ -1,5 +1,5 @@
-import { Instant, toInstant } from '../../core/names.ts';
-import { createTimeFormatter, type Period } from '../../core/reports/period.ts';
+import { Instant, toInstant } from '#core/names.ts';
+import { createTimeFormatter, type Period } from '#core/reports/period.ts';
 import {
   buildControl,
   type Control,
@@ -7,9 +7,9 @@ import {
   type Report,
   type ReportPolicy,
   truncateText,
-} from '../../core/reports/report.ts';
-import { assertStoreOfNetwork } from '../../core/storage/foreign-vault.ts';
-import { memoize } from '../../io/async/memoize.ts';
+} from '#core/reports/report.ts';
+import { assertStoreOfNetwork } from '#core/storage/foreign-vault.ts';
+import { memoize } from '#io/async/memoize.ts';
 import { createHistoryReader } from '../history/read.ts';
 import { parseKey } from '../layout/parse-key.ts';
 import { resolveTrustedKeys, toFingerprint } from '../logs/trust.ts';

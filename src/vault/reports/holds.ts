@@ -1,7 +1,7 @@
-import { formatSetId } from '../../core/names.ts';
-import { buildRow, type Row, type RowParts } from '../../core/reports/report.ts';
-import type { Finding } from '../../core/verify/proof.ts';
-import { mapConcurrent } from '../../io/async/map-concurrent.ts';
+import { formatSetId } from '#core/names.ts';
+import { buildRow, type Row, type RowParts } from '#core/reports/report.ts';
+import type { Finding } from '#core/verify/proof.ts';
+import { mapConcurrent } from '#io/async/map-concurrent.ts';
 import { readOrAddFinding } from '../logs/verify-log.ts';
 import { readHoldStatements, type StoredStatement } from '../sets/hold-statements.ts';
 import type { BackupRow } from '../sets/inventory.ts';

@@ -1,7 +1,7 @@
-import { toInstant } from '../../core/names.ts';
-import type { ReportEvent } from '../../core/reports/report.ts';
-import { getSetKeyFingerprints, listEncryptingKmsKeys } from '../../core/rotation/node-keys.ts';
-import { readNotes } from '../../core/sets/notes.ts';
+import { toInstant } from '#core/names.ts';
+import type { ReportEvent } from '#core/reports/report.ts';
+import { getSetKeyFingerprints, listEncryptingKmsKeys } from '#core/rotation/node-keys.ts';
+import { readNotes } from '#core/sets/notes.ts';
 import type { ReportedBackup, ReportedNode } from './backups.ts';
 
 /** The keys that a backup names, by what they are. A backup that does not name a kind has no entry for it. */

@@ -1,17 +1,17 @@
-import { ChainManifest } from '../../core/chain/chain.ts';
-import { formatSetId } from '../../core/names.ts';
+import { ChainManifest } from '#core/chain/chain.ts';
+import { formatSetId } from '#core/names.ts';
 import {
   buildControl,
   type Control,
   OPTIONAL_CONTROLS,
   type ReportPolicy,
   type RowParts,
-} from '../../core/reports/report.ts';
-import { getIfChecked } from '../../core/restore/faults.ts';
-import { formatCount } from '../../core/text/format-count.ts';
-import { DAY_MS } from '../../core/time/day.ts';
-import type { StoredLock } from '../../core/vault.ts';
-import { mapConcurrent } from '../../io/async/map-concurrent.ts';
+} from '#core/reports/report.ts';
+import { getIfChecked } from '#core/restore/faults.ts';
+import { formatCount } from '#core/text/format-count.ts';
+import { DAY_MS } from '#core/time/day.ts';
+import type { StoredLock } from '#core/vault.ts';
+import { mapConcurrent } from '#io/async/map-concurrent.ts';
 import { readBackupLock } from '../files/locks.ts';
 import { getChainManifestKey } from '../layout/layout.ts';
 import { readIfIntact } from '../logs/documents.ts';

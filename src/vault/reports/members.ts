@@ -1,10 +1,10 @@
-import { LAG_SECONDS } from '../../core/members/alarms.ts';
-import { type DeliveryReceipt, getFullyDeliveredPosition, isSubscribedToChain } from '../../core/members/delivery.ts';
-import { isAwaited, MANUAL_SUSPENSION_FAULT, type Member } from '../../core/members/members.ts';
-import { buildControl, buildRow, type Citation, type Control, type RowParts } from '../../core/reports/report.ts';
-import { formatCount } from '../../core/text/format-count.ts';
-import { formatSeconds } from '../../core/time/format-seconds.ts';
-import { mapConcurrent } from '../../io/async/map-concurrent.ts';
+import { LAG_SECONDS } from '#core/members/alarms.ts';
+import { type DeliveryReceipt, getFullyDeliveredPosition, isSubscribedToChain } from '#core/members/delivery.ts';
+import { isAwaited, MANUAL_SUSPENSION_FAULT, type Member } from '#core/members/members.ts';
+import { buildControl, buildRow, type Citation, type Control, type RowParts } from '#core/reports/report.ts';
+import { formatCount } from '#core/text/format-count.ts';
+import { formatSeconds } from '#core/time/format-seconds.ts';
+import { mapConcurrent } from '#io/async/map-concurrent.ts';
 import { listVaultSubfolderNames } from '../logs/manifests.ts';
 import { readOrAddFinding } from '../logs/verify-log.ts';
 import { readDeliveryReceiptsNewestFirst } from '../members/deliveries.ts';

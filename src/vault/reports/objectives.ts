@@ -1,7 +1,7 @@
-import { getMaxLossSeconds } from '../../core/alarms/alarms.ts';
-import { type ChainSettings, getChainIntervalSeconds, StoredSettings } from '../../core/chain/settings.ts';
-import type { Objective } from '../../core/reports/loss.ts';
-import type { ReportPolicy } from '../../core/reports/report.ts';
+import { getMaxLossSeconds } from '#core/alarms/alarms.ts';
+import { type ChainSettings, getChainIntervalSeconds, StoredSettings } from '#core/chain/settings.ts';
+import type { Objective } from '#core/reports/loss.ts';
+import type { ReportPolicy } from '#core/reports/report.ts';
 import { listNumberedKeys } from '../access/listing.ts';
 import { readScheduleRecords, toDatedSchedule } from '../checks/schedules.ts';
 import { getSettingsPrefix } from '../layout/layout.ts';

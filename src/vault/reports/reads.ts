@@ -1,6 +1,6 @@
-import type { Evidence } from '../../core/evidence/record.ts';
-import { describeOverdue } from '../../core/read-back/figures.ts';
-import { buildRow, type Row } from '../../core/reports/report.ts';
+import type { Evidence } from '#core/evidence/record.ts';
+import { describeOverdue } from '#core/read-back/figures.ts';
+import { buildRow, type Row } from '#core/reports/report.ts';
 import { readCoverage } from '../read-back/coverage.ts';
 import { findPolicyNode, type ReportedNode, type ReportFacts } from './backups.ts';
 

@@ -1,9 +1,9 @@
-import { buildControl, type Control, type RowParts } from '../../core/reports/report.ts';
-import { DrillRecord, findDecidingStep } from '../../core/sets/drill.ts';
-import { getStepLabel, getStepText } from '../../core/sets/drill-step-labels.ts';
-import { formatCount } from '../../core/text/format-count.ts';
-import { formatSeconds } from '../../core/time/format-seconds.ts';
-import { DAY_SECONDS } from '../../core/time/schedule.ts';
+import { buildControl, type Control, type RowParts } from '#core/reports/report.ts';
+import { DrillRecord, findDecidingStep } from '#core/sets/drill.ts';
+import { getStepLabel, getStepText } from '#core/sets/drill-step-labels.ts';
+import { formatCount } from '#core/text/format-count.ts';
+import { formatSeconds } from '#core/time/format-seconds.ts';
+import { DAY_SECONDS } from '#core/time/schedule.ts';
 import { getDrillsPrefix } from '../layout/layout.ts';
 import type { Document } from '../logs/documents.ts';
 import { readLog } from '../logs/numbered.ts';

@@ -1,18 +1,18 @@
-import { selectByDataTime, selectByPolicy } from '../../core/decision/periods.ts';
-import { ignoreError } from '../../core/errors.ts';
-import { parseSetSeq } from '../../core/names.ts';
-import { buildControl, type Control, OPTIONAL_CONTROLS, type RowParts } from '../../core/reports/report.ts';
-import { isExtraBackup } from '../../core/sets/extra-backup.ts';
+import { selectByDataTime, selectByPolicy } from '#core/decision/periods.ts';
+import { ignoreError } from '#core/errors.ts';
+import { parseSetSeq } from '#core/names.ts';
+import { buildControl, type Control, OPTIONAL_CONTROLS, type RowParts } from '#core/reports/report.ts';
+import { isExtraBackup } from '#core/sets/extra-backup.ts';
 import {
   describePolicyReason,
   formatRetention,
   type PolicyReason,
   type RetentionPolicy,
-} from '../../core/sets/retention-policy.ts';
-import { formatCount } from '../../core/text/format-count.ts';
-import { createCalendar } from '../../core/time/calendar.ts';
-import { ColdObject } from '../../core/vault.ts';
-import { mapConcurrent } from '../../io/async/map-concurrent.ts';
+} from '#core/sets/retention-policy.ts';
+import { formatCount } from '#core/text/format-count.ts';
+import { createCalendar } from '#core/time/calendar.ts';
+import { ColdObject } from '#core/vault.ts';
+import { mapConcurrent } from '#io/async/map-concurrent.ts';
 import { readManifestIfIntact } from '../logs/manifests.ts';
 import { readDataTime } from '../retention/receipts.ts';
 import { isGivenUp, listGivenUpSince, tryReadTombstone } from '../sets/given-up.ts';

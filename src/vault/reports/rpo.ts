@@ -1,10 +1,10 @@
-import { RPO_FACTOR } from '../../core/alarms/alarms.ts';
-import type { Maintenance } from '../../core/alarms/maintenance.ts';
-import { toInstant } from '../../core/names.ts';
-import { type LossGap, measureLoss, type Objective } from '../../core/reports/loss.ts';
-import { buildControl, buildRow, type Control, type RowParts } from '../../core/reports/report.ts';
-import { formatSeconds } from '../../core/time/format-seconds.ts';
-import { mapConcurrent } from '../../io/async/map-concurrent.ts';
+import { RPO_FACTOR } from '#core/alarms/alarms.ts';
+import type { Maintenance } from '#core/alarms/maintenance.ts';
+import { toInstant } from '#core/names.ts';
+import { type LossGap, measureLoss, type Objective } from '#core/reports/loss.ts';
+import { buildControl, buildRow, type Control, type RowParts } from '#core/reports/report.ts';
+import { formatSeconds } from '#core/time/format-seconds.ts';
+import { mapConcurrent } from '#io/async/map-concurrent.ts';
 import { readMaintenanceHistory } from '../records/maintenance.ts';
 import { citeEnds, getBasis, type ReportedBackup, type ReportedNode, type ReportFacts } from './backups.ts';
 import { readObjectives } from './objectives.ts';

@@ -1,5 +1,5 @@
-import { toInstant } from '../../core/names.ts';
-import { measureLoss } from '../../core/reports/loss.ts';
+import { toInstant } from '#core/names.ts';
+import { measureLoss } from '#core/reports/loss.ts';
 import {
   buildControl,
   buildRow,
@@ -8,9 +8,9 @@ import {
   OPTIONAL_CONTROLS,
   type Row,
   type RowParts,
-} from '../../core/reports/report.ts';
-import { DrillRecord } from '../../core/sets/drill.ts';
-import { formatSeconds } from '../../core/time/format-seconds.ts';
+} from '#core/reports/report.ts';
+import { DrillRecord } from '#core/sets/drill.ts';
+import { formatSeconds } from '#core/time/format-seconds.ts';
 import { getDrillsPrefix } from '../layout/layout.ts';
 import { readLog } from '../logs/numbered.ts';
 import { citeEnds, findPolicyNode, getBasis, listProblems, type ReportedNode, type ReportFacts } from './backups.ts';

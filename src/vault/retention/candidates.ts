@@ -1,5 +1,5 @@
-import { listData } from '../../core/kinds/kinds.ts';
-import type { Manifest } from '../../core/sets/manifest.ts';
+import { listData } from '#core/kinds/kinds.ts';
+import type { Manifest } from '#core/sets/manifest.ts';
 import type { ExternalSnapshot, SetWithSnapshots } from '../sets/expire.ts';
 import type { BackupRow } from '../sets/inventory.ts';
 import { getRdsSnapshotId } from '../sets/outside.ts';

@@ -1,6 +1,6 @@
-import type { KeptSet } from '../../core/decision/decide.ts';
-import type { Leftover } from '../../core/sets/leftovers.ts';
-import { DAY_MS } from '../../core/time/day.ts';
+import type { KeptSet } from '#core/decision/decide.ts';
+import type { Leftover } from '#core/sets/leftovers.ts';
+import { DAY_MS } from '#core/time/day.ts';
 import { listKeys } from '../access/listing.ts';
 import { getAttemptPrefix, getChunksPrefix } from '../layout/layout.ts';
 import { isKeyOfKind } from '../layout/parse-key.ts';

@@ -1,28 +1,28 @@
 /** Asks `src/core/decision` about one node: under today's settings, under earlier ones, and for the second vault. */
 
-import { hasNumber } from '../../core/audit/audit.ts';
-import { listAwaited, MAX_AWAITING_COPY, mayAwaitCopy } from '../../core/decision/awaited.ts';
-import { type Decision, decideBackups, type KeptSet } from '../../core/decision/decide.ts';
-import type { Backup, NodeFacts } from '../../core/decision/facts.ts';
-import type { KeepReason } from '../../core/decision/keep-reasons.ts';
+import { hasNumber } from '#core/audit/audit.ts';
+import { listAwaited, MAX_AWAITING_COPY, mayAwaitCopy } from '#core/decision/awaited.ts';
+import { type Decision, decideBackups, type KeptSet } from '#core/decision/decide.ts';
+import type { Backup, NodeFacts } from '#core/decision/facts.ts';
+import type { KeepReason } from '#core/decision/keep-reasons.ts';
 import {
   compareWithEarlier,
   type EarlierEffect,
   listLongTerm,
   listSelectedByLongRules,
   type Today,
-} from '../../core/decision/long-term.ts';
+} from '#core/decision/long-term.ts';
 import {
   describeEarlierSettings,
   mayEndWaitForCopy,
   pickLongTermPolicy,
   type RetentionSettings,
-} from '../../core/decision/settings.ts';
-import { isDamaged, type Kept } from '../../core/decision/view.ts';
-import type { Instant } from '../../core/names.ts';
-import type { EarlierSettings } from '../../core/retention/settings-record.ts';
-import { keepsAll } from '../../core/sets/retention-policy.ts';
-import { memoizeFirstCall } from '../../io/async/memoize.ts';
+} from '#core/decision/settings.ts';
+import { isDamaged, type Kept } from '#core/decision/view.ts';
+import type { Instant } from '#core/names.ts';
+import type { EarlierSettings } from '#core/retention/settings-record.ts';
+import { keepsAll } from '#core/sets/retention-policy.ts';
+import { memoizeFirstCall } from '#io/async/memoize.ts';
 import { type CopiedBackups, isCopied } from '../copies/copied-backups.ts';
 
 /** The facts of one node in one vault, and the reads that the decision may ask for. */

@@ -1,5 +1,5 @@
-import { type BackupAnswers, hasOpenLoss } from '../../core/decision/condition.ts';
-import type { Backup } from '../../core/decision/facts.ts';
+import { type BackupAnswers, hasOpenLoss } from '#core/decision/condition.ts';
+import type { Backup } from '#core/decision/facts.ts';
 import {
   findKeyTest,
   findRestoreTest,
@@ -7,15 +7,15 @@ import {
   getRepositoryReadAt,
   listDamage,
   listFailuresOnBase,
-} from '../../core/evidence/queries.ts';
-import { type Evidence, SNAPSHOT_MISSING } from '../../core/evidence/record.ts';
-import { isInRepository } from '../../core/kinds/kinds.ts';
-import { listRecordedFaults } from '../../core/restore/faults.ts';
-import { getIdentitiesState } from '../../core/sets/absent-identities.ts';
-import { isExtraBackup } from '../../core/sets/extra-backup.ts';
-import type { Manifest } from '../../core/sets/manifest.ts';
-import { findPruningWindowHours } from '../../core/sets/pruning-windows.ts';
-import { getRecipients } from '../../core/sets/recipients.ts';
+} from '#core/evidence/queries.ts';
+import { type Evidence, SNAPSHOT_MISSING } from '#core/evidence/record.ts';
+import { isInRepository } from '#core/kinds/kinds.ts';
+import { listRecordedFaults } from '#core/restore/faults.ts';
+import { getIdentitiesState } from '#core/sets/absent-identities.ts';
+import { isExtraBackup } from '#core/sets/extra-backup.ts';
+import type { Manifest } from '#core/sets/manifest.ts';
+import { findPruningWindowHours } from '#core/sets/pruning-windows.ts';
+import { getRecipients } from '#core/sets/recipients.ts';
 import { describeLedger, type ReadRecord } from '../history/backups.ts';
 
 type AssessedBackup = BackupAnswers & { readonly manifest: Manifest };

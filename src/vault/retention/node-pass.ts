@@ -1,9 +1,9 @@
 /** The pass for one node in a vault that Ledgerhold signs for: every vault but that of a second account. */
 
-import type { RetentionSettings } from '../../core/decision/settings.ts';
-import type { LedgerholdError } from '../../core/errors.ts';
-import type { Result } from '../../core/evidence/record.ts';
-import type { Vault } from '../../core/vault.ts';
+import type { RetentionSettings } from '#core/decision/settings.ts';
+import type { LedgerholdError } from '#core/errors.ts';
+import type { Result } from '#core/evidence/record.ts';
+import type { Vault } from '#core/vault.ts';
 import { assertNotCached } from '../access/cached-view.ts';
 import { resolveTrustedKeys, type Trust } from '../logs/trust.ts';
 import { recordAwaitingCopy } from '../policy/awaiting-copy.ts';

@@ -3,9 +3,9 @@
  * Lambda and the second account differ in how they gather the facts and reach the store.
  */
 
-import type { RetentionSettings } from '../../core/decision/settings.ts';
-import { LedgerholdError } from '../../core/errors.ts';
-import type { NodeEffects } from '../../core/retention/settings-record.ts';
+import type { RetentionSettings } from '#core/decision/settings.ts';
+import { LedgerholdError } from '#core/errors.ts';
+import type { NodeEffects } from '#core/retention/settings-record.ts';
 import { NO_CHANGES, omitFinishedWeeks, readChanges, recordSettings, type SettingsLogs } from '../policy/settings.ts';
 import type { NodeDecision, Waits } from './decide.ts';
 

@@ -1,16 +1,16 @@
-import { sortNewestFirst } from '../../core/decision/clock.ts';
-import type { NodeFacts, Standstill } from '../../core/decision/facts.ts';
-import { isYoungerThan } from '../../core/decision/rules/needed.ts';
-import { listData } from '../../core/kinds/kinds.ts';
-import { formatSetId, Instant } from '../../core/names.ts';
-import { type CaptureRead, findFirstStuckBackup } from '../../core/retention/standstill.ts';
-import { isExtraBackup } from '../../core/sets/extra-backup.ts';
-import type { Manifest } from '../../core/sets/manifest.ts';
-import { PROBE_NOTE } from '../../core/sets/probed.ts';
-import { EndReceipt } from '../../core/sets/receipts.ts';
-import { keepsAll, type PeriodNames, type RetentionPolicy } from '../../core/sets/retention-policy.ts';
-import type { Vault } from '../../core/vault.ts';
-import { mapConcurrent } from '../../io/async/map-concurrent.ts';
+import { sortNewestFirst } from '#core/decision/clock.ts';
+import type { NodeFacts, Standstill } from '#core/decision/facts.ts';
+import { isYoungerThan } from '#core/decision/rules/needed.ts';
+import { listData } from '#core/kinds/kinds.ts';
+import { formatSetId, Instant } from '#core/names.ts';
+import { type CaptureRead, findFirstStuckBackup } from '#core/retention/standstill.ts';
+import { isExtraBackup } from '#core/sets/extra-backup.ts';
+import type { Manifest } from '#core/sets/manifest.ts';
+import { PROBE_NOTE } from '#core/sets/probed.ts';
+import { EndReceipt } from '#core/sets/receipts.ts';
+import { keepsAll, type PeriodNames, type RetentionPolicy } from '#core/sets/retention-policy.ts';
+import type { Vault } from '#core/vault.ts';
+import { mapConcurrent } from '#io/async/map-concurrent.ts';
 import { readIfCited } from '../logs/documents.ts';
 
 interface PeriodRequest {

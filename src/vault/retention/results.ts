@@ -1,5 +1,5 @@
-import { LedgerholdError } from '../../core/errors.ts';
-import { type Result, SNAPSHOT_MISSING } from '../../core/evidence/record.ts';
+import { LedgerholdError } from '#core/errors.ts';
+import { type Result, SNAPSHOT_MISSING } from '#core/evidence/record.ts';
 import type { RetentionPlan } from './retain.ts';
 
 /**

@@ -3,21 +3,21 @@
  * `pass.ts` adds the recorded settings.
  */
 
-import type { KeptSet } from '../../core/decision/decide.ts';
-import type { RetainedHistory } from '../../core/decision/history.ts';
-import { describeKeepReason, type KeepReason } from '../../core/decision/keep-reasons.ts';
-import type { RetentionSettings } from '../../core/decision/settings.ts';
-import { defineError } from '../../core/errors.ts';
-import { findBase } from '../../core/kinds/kinds.ts';
-import { getIfChecked } from '../../core/restore/faults.ts';
-import { coversSeq, formatGap, GAP_ACCEPTED } from '../../core/sets/gap.ts';
-import type { Manifest } from '../../core/sets/manifest.ts';
-import type { RetentionSummary } from '../../core/sets/summary.ts';
-import { listWithRetained } from '../../core/sets/volumes.ts';
-import { isSnapshotAvailable } from '../../core/snapshots/janitor.ts';
-import { assertStoreOfNetwork } from '../../core/storage/foreign-vault.ts';
-import type { Vault } from '../../core/vault.ts';
-import { COLD, isColdFinding } from '../../core/verify/cold.ts';
+import type { KeptSet } from '#core/decision/decide.ts';
+import type { RetainedHistory } from '#core/decision/history.ts';
+import { describeKeepReason, type KeepReason } from '#core/decision/keep-reasons.ts';
+import type { RetentionSettings } from '#core/decision/settings.ts';
+import { defineError } from '#core/errors.ts';
+import { findBase } from '#core/kinds/kinds.ts';
+import { getIfChecked } from '#core/restore/faults.ts';
+import { coversSeq, formatGap, GAP_ACCEPTED } from '#core/sets/gap.ts';
+import type { Manifest } from '#core/sets/manifest.ts';
+import type { RetentionSummary } from '#core/sets/summary.ts';
+import { listWithRetained } from '#core/sets/volumes.ts';
+import { isSnapshotAvailable } from '#core/snapshots/janitor.ts';
+import { assertStoreOfNetwork } from '#core/storage/foreign-vault.ts';
+import type { Vault } from '#core/vault.ts';
+import { COLD, isColdFinding } from '#core/verify/cold.ts';
 import { assertNotCached } from '../access/cached-view.ts';
 import { removeUnfinishedWrites } from '../files/remove.ts';
 import { recordNewGaps } from '../history/new-gaps.ts';

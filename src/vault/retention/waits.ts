@@ -1,6 +1,6 @@
-import type { KeepReason } from '../../core/decision/keep-reasons.ts';
-import type { VaultRole } from '../../core/evidence/record.ts';
-import { continueReadBackWait } from '../../core/sets/retention-state.ts';
+import type { KeepReason } from '#core/decision/keep-reasons.ts';
+import type { VaultRole } from '#core/evidence/record.ts';
+import { continueReadBackWait } from '#core/sets/retention-state.ts';
 import { type RetentionLog, updateVaultState } from '../policy/state.ts';
 import type { RetentionPlan } from './retain.ts';
 

@@ -1,7 +1,7 @@
-import { Slot } from '../../core/names.ts';
-import type { Signer } from '../../core/ports.ts';
-import { SeenKeys } from '../../core/rotation/seen-keys.ts';
-import type { Vault } from '../../core/vault.ts';
+import { Slot } from '#core/names.ts';
+import type { Signer } from '#core/ports.ts';
+import { SeenKeys } from '#core/rotation/seen-keys.ts';
+import type { Vault } from '#core/vault.ts';
 import { getLedgerRecordKey } from '../layout/layout.ts';
 import { putSigned } from '../logs/documents.ts';
 import { initOrAssertVaultNetwork } from '../logs/format.ts';

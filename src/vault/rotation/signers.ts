@@ -1,7 +1,7 @@
-import { ChainManifest } from '../../core/chain/chain.ts';
-import { ignoreError } from '../../core/errors.ts';
-import { formatSetId } from '../../core/names.ts';
-import { ColdObject, type Vault } from '../../core/vault.ts';
+import { ChainManifest } from '#core/chain/chain.ts';
+import { ignoreError } from '#core/errors.ts';
+import { formatSetId } from '#core/names.ts';
+import { ColdObject, type Vault } from '#core/vault.ts';
 import { readChainManifestsNewestFirst } from '../chain/newest-history.ts';
 import { getChainManifestKey } from '../layout/layout.ts';
 import { readIfIntact } from '../logs/documents.ts';

@@ -1,7 +1,7 @@
-import { toCanonicalBytes } from '../../core/canonical.ts';
-import { ignoreError, LedgerholdError } from '../../core/errors.ts';
-import { formatSetId, toInstant } from '../../core/names.ts';
-import type { CaptureOrder } from '../../core/ports.ts';
+import { toCanonicalBytes } from '#core/canonical.ts';
+import { ignoreError, LedgerholdError } from '#core/errors.ts';
+import { formatSetId, toInstant } from '#core/names.ts';
+import type { CaptureOrder } from '#core/ports.ts';
 import {
   ABSENT_CONTENT,
   ABSENT_SUFFIX,
@@ -11,9 +11,9 @@ import {
   findParticipantId,
   getIdentitiesState,
   toIdentitiesReading,
-} from '../../core/sets/absent-identities.ts';
-import type { Captured } from '../../core/sets/receipts.ts';
-import type { Vault, VaultPorts } from '../../core/vault.ts';
+} from '#core/sets/absent-identities.ts';
+import type { Captured } from '#core/sets/receipts.ts';
+import type { Vault, VaultPorts } from '#core/vault.ts';
 import { type Document, NotADocument, readDocument, UnknownFormat } from '../logs/documents.ts';
 import { listManifestSeqsNewestFirst, readManifest } from '../logs/manifests.ts';
 

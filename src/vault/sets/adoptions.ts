@@ -1,9 +1,9 @@
-import { toCanonicalBytes } from '../../core/canonical.ts';
-import { toInstant } from '../../core/names.ts';
-import type { BackupGuard } from '../../core/restore/backup-guard.ts';
-import { listComponentRestores, type RestoreEntry } from '../../core/restore/restore-log.ts';
-import type { Vault } from '../../core/vault.ts';
-import { sha256 } from '../../io/crypto/digest.ts';
+import { toCanonicalBytes } from '#core/canonical.ts';
+import { toInstant } from '#core/names.ts';
+import type { BackupGuard } from '#core/restore/backup-guard.ts';
+import { listComponentRestores, type RestoreEntry } from '#core/restore/restore-log.ts';
+import type { Vault } from '#core/vault.ts';
+import { sha256 } from '#io/crypto/digest.ts';
 import { getAdoptionKey, getAdoptionsPrefix } from '../layout/layout.ts';
 
 /** The `plan` of the `ended` entry by which an operator says that a node has its data. */

@@ -1,7 +1,7 @@
-import { type BackupGuard, deriveBackupRestrictions } from '../../core/restore/backup-guard.ts';
-import { RestoreEntry } from '../../core/restore/restore-log.ts';
-import type { Vault } from '../../core/vault.ts';
-import { mapConcurrent } from '../../io/async/map-concurrent.ts';
+import { type BackupGuard, deriveBackupRestrictions } from '#core/restore/backup-guard.ts';
+import { RestoreEntry } from '#core/restore/restore-log.ts';
+import type { Vault } from '#core/vault.ts';
+import { mapConcurrent } from '#io/async/map-concurrent.ts';
 import { getRestoreKey, getRestoresPrefix, parseKeyNumber } from '../layout/layout.ts';
 import { readIfIntact } from '../logs/documents.ts';
 import { findAdoptionPause } from './adoptions.ts';

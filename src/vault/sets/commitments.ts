@@ -1,5 +1,5 @@
-import { getErrorMessage } from '../../core/errors.ts';
-import type { CaptureOrder } from '../../core/ports.ts';
+import { getErrorMessage } from '#core/errors.ts';
+import type { CaptureOrder } from '#core/ports.ts';
 import {
   buildCommitmentsNote,
   COMMITTING_ROLE,
@@ -8,8 +8,8 @@ import {
   parseCommitmentsNote,
   toUnreadCommitments,
   updateMismatches,
-} from '../../core/sets/commitments.ts';
-import type { Vault } from '../../core/vault.ts';
+} from '#core/sets/commitments.ts';
+import type { Vault } from '#core/vault.ts';
 import { findNewestManifest } from './newest.ts';
 
 /** An imported backup has no note, and must not end a mismatch. */

@@ -1,9 +1,9 @@
-import { areAddressesKnownToDiffer } from '../../core/restore/backup-guard.ts';
-import type { BackupFacts } from '../../core/restore/faults.ts';
-import { listLackingComponents } from '../../core/sets/generations.ts';
-import type { Manifest } from '../../core/sets/manifest.ts';
-import { StartReceipt } from '../../core/sets/receipts.ts';
-import type { Vault } from '../../core/vault.ts';
+import { areAddressesKnownToDiffer } from '#core/restore/backup-guard.ts';
+import type { BackupFacts } from '#core/restore/faults.ts';
+import { listLackingComponents } from '#core/sets/generations.ts';
+import type { Manifest } from '#core/sets/manifest.ts';
+import { StartReceipt } from '#core/sets/receipts.ts';
+import type { Vault } from '#core/vault.ts';
 import { readIfIntact } from '../logs/documents.ts';
 import { buildBackupGuardFromRestoreLog } from './backup-guard.ts';
 import { readOpenReplacements } from './rollbacks.ts';

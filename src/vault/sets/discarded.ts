@@ -1,10 +1,10 @@
-import { ignoreError } from '../../core/errors.ts';
-import { parseSetSeq } from '../../core/names.ts';
-import { listComponentRestores, type RestoreEntry } from '../../core/restore/restore-log.ts';
-import { hasStartedNode } from '../../core/restore/step-states.ts';
-import { buildTimeline, type Timeline } from '../../core/restore/timeline.ts';
-import { ColdObject, type Vault } from '../../core/vault.ts';
-import { mapConcurrent } from '../../io/async/map-concurrent.ts';
+import { ignoreError } from '#core/errors.ts';
+import { parseSetSeq } from '#core/names.ts';
+import { listComponentRestores, type RestoreEntry } from '#core/restore/restore-log.ts';
+import { hasStartedNode } from '#core/restore/step-states.ts';
+import { buildTimeline, type Timeline } from '#core/restore/timeline.ts';
+import { ColdObject, type Vault } from '#core/vault.ts';
+import { mapConcurrent } from '#io/async/map-concurrent.ts';
 import { readManifestIfIntact } from '../logs/manifests.ts';
 import { readRestoreLog } from './backup-guard.ts';
 

@@ -1,7 +1,7 @@
-import { toRestoreResults } from '../../core/evidence/drill-results.ts';
-import type { Signer } from '../../core/ports.ts';
-import { type CopyDrillRecord, DrillRecord } from '../../core/sets/drill.ts';
-import type { Vault } from '../../core/vault.ts';
+import { toRestoreResults } from '#core/evidence/drill-results.ts';
+import type { Signer } from '#core/ports.ts';
+import { type CopyDrillRecord, DrillRecord } from '#core/sets/drill.ts';
+import type { Vault } from '#core/vault.ts';
 import { getDrillKey, getDrillsPrefix } from '../layout/layout.ts';
 import { appendRecord, findNewestNumber, toLog } from '../logs/numbered.ts';
 import { readIfTrusted, resolveTrustedKeys, storeSignerPublicKey, type Trust } from '../logs/trust.ts';

@@ -1,7 +1,7 @@
 import type * as z from 'zod';
-import { DumpHeartbeat, type DumpRef, DumpResult, DumpTaskRivalled } from '../../core/aws/dump-task.ts';
-import { toInstant } from '../../core/names.ts';
-import type { Vault } from '../../core/vault.ts';
+import { DumpHeartbeat, type DumpRef, DumpResult, DumpTaskRivalled } from '#core/aws/dump-task.ts';
+import { toInstant } from '#core/names.ts';
+import type { Vault } from '#core/vault.ts';
 import { getHeartbeatKey, getTaskPrefix, getTaskResultKey, parseKeyNumber } from '../layout/layout.ts';
 import { NotADocument, putDocumentIfAbsent, readDocument } from '../logs/documents.ts';
 

@@ -1,10 +1,10 @@
-import { toInstant } from '../../core/names.ts';
-import { classifyLeftoverRuns, type Leftover, type RunFolder } from '../../core/sets/leftovers.ts';
-import { Tombstone } from '../../core/sets/manifest.ts';
-import type { ManagedVolumeSnapshot, VolumeJanitor } from '../../core/sets/volumes.ts';
-import type { ManagedSnapshot, SnapshotJanitor, SnapshotRemoval } from '../../core/snapshots/janitor.ts';
-import type { Vault, VaultJanitor } from '../../core/vault.ts';
-import { mapConcurrent } from '../../io/async/map-concurrent.ts';
+import { toInstant } from '#core/names.ts';
+import { classifyLeftoverRuns, type Leftover, type RunFolder } from '#core/sets/leftovers.ts';
+import { Tombstone } from '#core/sets/manifest.ts';
+import type { ManagedVolumeSnapshot, VolumeJanitor } from '#core/sets/volumes.ts';
+import type { ManagedSnapshot, SnapshotJanitor, SnapshotRemoval } from '#core/snapshots/janitor.ts';
+import type { Vault, VaultJanitor } from '#core/vault.ts';
+import { mapConcurrent } from '#io/async/map-concurrent.ts';
 import { type HeldAttempts, removeObject } from '../files/remove.ts';
 import { getAttemptPrefix, getTombstoneKey } from '../layout/layout.ts';
 import { isKeyOfKind, parseAttempt } from '../layout/parse-key.ts';

@@ -1,7 +1,7 @@
-import { ignoreError } from '../../core/errors.ts';
-import type { RestoreEntry } from '../../core/restore/restore-log.ts';
-import { getRollbackKind, type Rollback } from '../../core/sets/rollback.ts';
-import { ColdObject, type Vault } from '../../core/vault.ts';
+import { ignoreError } from '#core/errors.ts';
+import type { RestoreEntry } from '#core/restore/restore-log.ts';
+import { getRollbackKind, type Rollback } from '#core/sets/rollback.ts';
+import { ColdObject, type Vault } from '#core/vault.ts';
 import { getRollbacksPrefix } from '../layout/layout.ts';
 import { readManifestIfIntact } from '../logs/manifests.ts';
 import { readOrAddFinding } from '../logs/verify-log.ts';

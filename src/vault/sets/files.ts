@@ -1,13 +1,13 @@
 /** Compares backups' files with a listing, for the readers that need no evidence, holds or data outside the vault. */
 
-import { type FilesLeft, findFilesLeft } from '../../core/decision/presence.ts';
-import { ignoreError } from '../../core/errors.ts';
-import { isChunked } from '../../core/sets/chunks.ts';
-import type { Manifest } from '../../core/sets/manifest.ts';
-import type { Artifact } from '../../core/sets/receipts.ts';
-import { ColdObject, type Vault } from '../../core/vault.ts';
-import { isColdFinding } from '../../core/verify/cold.ts';
-import type { Finding } from '../../core/verify/proof.ts';
+import { type FilesLeft, findFilesLeft } from '#core/decision/presence.ts';
+import { ignoreError } from '#core/errors.ts';
+import { isChunked } from '#core/sets/chunks.ts';
+import type { Manifest } from '#core/sets/manifest.ts';
+import type { Artifact } from '#core/sets/receipts.ts';
+import { ColdObject, type Vault } from '#core/vault.ts';
+import { isColdFinding } from '#core/verify/cold.ts';
+import type { Finding } from '#core/verify/proof.ts';
 import { mapLazilyInGrowingBatches } from '../access/concurrency.ts';
 import { listArtifactsWithTheirChunks, verifySize } from '../files/verify-files.ts';
 import { getAttemptPrefix, getChunksPrefix } from '../layout/layout.ts';

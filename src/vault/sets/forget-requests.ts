@@ -1,11 +1,11 @@
 import * as z from 'zod';
-import { toCanonicalBytes } from '../../core/canonical.ts';
-import { Instant, NetworkName, NodeName, Seq, Sha256, toInstant } from '../../core/names.ts';
-import { ACCEPTED_LOSSES_PREFIX } from '../../core/sets/accepted-loss.ts';
-import { DAY_MS } from '../../core/time/day.ts';
-import { toSlot } from '../../core/time/schedule.ts';
-import type { Vault } from '../../core/vault.ts';
-import { sha256 } from '../../io/crypto/digest.ts';
+import { toCanonicalBytes } from '#core/canonical.ts';
+import { Instant, NetworkName, NodeName, Seq, Sha256, toInstant } from '#core/names.ts';
+import { ACCEPTED_LOSSES_PREFIX } from '#core/sets/accepted-loss.ts';
+import { DAY_MS } from '#core/time/day.ts';
+import { toSlot } from '#core/time/schedule.ts';
+import type { Vault } from '#core/vault.ts';
+import { sha256 } from '#io/crypto/digest.ts';
 import { getLeasesPrefix, getSignatureKey } from '../layout/layout.ts';
 import { putSigned, readIfIntact } from '../logs/documents.ts';
 import { readHeadManifest, SETS } from '../logs/manifest-log.ts';

@@ -1,7 +1,7 @@
-import { parseExpiryCauses } from '../../core/decision/keep-reasons.ts';
-import type { Tombstone } from '../../core/sets/manifest.ts';
-import type { Vault } from '../../core/vault.ts';
-import { mapConcurrent } from '../../io/async/map-concurrent.ts';
+import { parseExpiryCauses } from '#core/decision/keep-reasons.ts';
+import type { Tombstone } from '#core/sets/manifest.ts';
+import type { Vault } from '#core/vault.ts';
+import { mapConcurrent } from '#io/async/map-concurrent.ts';
 import { getTombstonesPrefix, parseKeyNumber } from '../layout/layout.ts';
 import { isKeyOfKind } from '../layout/parse-key.ts';
 import { readTombstone } from '../logs/manifests.ts';

@@ -1,8 +1,8 @@
-import { toCanonicalBytes } from '../../core/canonical.ts';
-import { HOLD_STATEMENTS_PREFIX, HoldStatement } from '../../core/sets/hold.ts';
-import type { KeyHistory, Vault } from '../../core/vault.ts';
-import { mapConcurrent } from '../../io/async/map-concurrent.ts';
-import { sha256 } from '../../io/crypto/digest.ts';
+import { toCanonicalBytes } from '#core/canonical.ts';
+import { HOLD_STATEMENTS_PREFIX, HoldStatement } from '#core/sets/hold.ts';
+import type { KeyHistory, Vault } from '#core/vault.ts';
+import { mapConcurrent } from '#io/async/map-concurrent.ts';
+import { sha256 } from '#io/crypto/digest.ts';
 import { forwardVault } from '../access/forward.ts';
 import { readSmallObject } from '../access/get-small.ts';
 import { getVersionTime, hashVersion, listKeyHistories } from '../access/versions.ts';

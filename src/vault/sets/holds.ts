@@ -1,10 +1,10 @@
-import { ignoreViolation } from '../../core/errors.ts';
-import { NodeName, Seq, toInstant } from '../../core/names.ts';
-import { Hold, parseUserHolder } from '../../core/sets/hold.ts';
-import { getRollbackKind } from '../../core/sets/rollback.ts';
-import type { RetentionSummary } from '../../core/sets/summary.ts';
-import type { Vault, VaultPorts } from '../../core/vault.ts';
-import { mapConcurrent } from '../../io/async/map-concurrent.ts';
+import { ignoreViolation } from '#core/errors.ts';
+import { NodeName, Seq, toInstant } from '#core/names.ts';
+import { Hold, parseUserHolder } from '#core/sets/hold.ts';
+import { getRollbackKind } from '#core/sets/rollback.ts';
+import type { RetentionSummary } from '#core/sets/summary.ts';
+import type { Vault, VaultPorts } from '#core/vault.ts';
+import { mapConcurrent } from '#io/async/map-concurrent.ts';
 import { createSeqRange, filterConcurrent } from '../access/concurrency.ts';
 import { getHoldKey, getHoldsPrefix } from '../layout/layout.ts';
 import { NotADocument, readDocument } from '../logs/documents.ts';

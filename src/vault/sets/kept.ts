@@ -1,9 +1,9 @@
-import { ignoreError } from '../../core/errors.ts';
-import { formatSetId } from '../../core/names.ts';
-import type { RetentionSummary } from '../../core/sets/summary.ts';
-import { ColdObject, type Vault } from '../../core/vault.ts';
-import type { Finding } from '../../core/verify/proof.ts';
-import { mapConcurrent } from '../../io/async/map-concurrent.ts';
+import { ignoreError } from '#core/errors.ts';
+import { formatSetId } from '#core/names.ts';
+import type { RetentionSummary } from '#core/sets/summary.ts';
+import { ColdObject, type Vault } from '#core/vault.ts';
+import type { Finding } from '#core/verify/proof.ts';
+import { mapConcurrent } from '#io/async/map-concurrent.ts';
 import { filterConcurrent, mapLazilyInGrowingBatches } from '../access/concurrency.ts';
 import { getTombstoneKey, getTombstonesPrefix, parseKeyNumber } from '../layout/layout.ts';
 import { listManifestSeqs, readManifestIfIntact, readTombstone, type StoredSet } from '../logs/manifests.ts';

@@ -1,8 +1,8 @@
 /** After a move, the summaries are those of another address. Reading every manifest instead would take too much memory. */
 
-import type { RetentionSummary } from '../../core/sets/summary.ts';
-import type { Vault } from '../../core/vault.ts';
-import { mapConcurrent } from '../../io/async/map-concurrent.ts';
+import type { RetentionSummary } from '#core/sets/summary.ts';
+import type { Vault } from '#core/vault.ts';
+import { mapConcurrent } from '#io/async/map-concurrent.ts';
 import { findSlotManifest, SETS } from '../logs/manifest-log.ts';
 import type { Trust } from '../logs/trust.ts';
 import { readOrAddFinding } from '../logs/verify-log.ts';

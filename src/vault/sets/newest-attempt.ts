@@ -1,8 +1,8 @@
-import { GRACE_MS } from '../../core/checks/grace.ts';
-import type { Lease } from '../../core/sets/manifest.ts';
-import { isInFuture } from '../../core/time/future.ts';
-import { toSlot } from '../../core/time/schedule.ts';
-import type { Vault } from '../../core/vault.ts';
+import { GRACE_MS } from '#core/checks/grace.ts';
+import type { Lease } from '#core/sets/manifest.ts';
+import { isInFuture } from '#core/time/future.ts';
+import { toSlot } from '#core/time/schedule.ts';
+import type { Vault } from '#core/vault.ts';
 import { getLeasesPrefix, parseKeyNumber } from '../layout/layout.ts';
 import { readOrAddFinding } from '../logs/verify-log.ts';
 import { readLease } from '../records/leases.ts';

@@ -1,7 +1,7 @@
-import { getSetBytes } from '../../core/sets/chunks.ts';
-import type { Manifest } from '../../core/sets/manifest.ts';
-import type { Vault } from '../../core/vault.ts';
-import type { Finding } from '../../core/verify/proof.ts';
+import { getSetBytes } from '#core/sets/chunks.ts';
+import type { Manifest } from '#core/sets/manifest.ts';
+import type { Vault } from '#core/vault.ts';
+import type { Finding } from '#core/verify/proof.ts';
 import { getManifestKey } from '../layout/layout.ts';
 import { listManifestSeqsNewestFirst, readManifest, type StoredManifest } from '../logs/manifests.ts';
 import { readOrAddFinding } from '../logs/verify-log.ts';

@@ -1,9 +1,9 @@
-import { ignoreError } from '../../core/errors.ts';
-import type { Manifest } from '../../core/sets/manifest.ts';
-import type { RetentionSummary } from '../../core/sets/summary.ts';
-import { ColdObject, type Vault } from '../../core/vault.ts';
-import { mapConcurrent } from '../../io/async/map-concurrent.ts';
-import { memoize } from '../../io/async/memoize.ts';
+import { ignoreError } from '#core/errors.ts';
+import type { Manifest } from '#core/sets/manifest.ts';
+import type { RetentionSummary } from '#core/sets/summary.ts';
+import { ColdObject, type Vault } from '#core/vault.ts';
+import { mapConcurrent } from '#io/async/map-concurrent.ts';
+import { memoize } from '#io/async/memoize.ts';
 import { getAttemptPrefix, getChunksPrefix } from '../layout/layout.ts';
 import { parseKey } from '../layout/parse-key.ts';
 import { listManifestSeqsNewestFirst, readManifestIfIntact, type StoredManifest } from '../logs/manifests.ts';

@@ -1,13 +1,13 @@
-import { buildSnapshotId } from '../../core/aws/deployed-names.ts';
-import { LedgerholdError } from '../../core/errors.ts';
-import { type BackupData, getKindOfId, listData } from '../../core/kinds/kinds.ts';
-import { RDS } from '../../core/kinds/rds.ts';
-import { ComponentName } from '../../core/names.ts';
-import type { Manifest } from '../../core/sets/manifest.ts';
-import { getLocation, listWithRetained, type VolumeListing, wasLocationListed } from '../../core/sets/volumes.ts';
-import { parseComponentFromReferenceKey } from '../../core/snapshots/janitor.ts';
-import { createUnknownFinding, type Finding } from '../../core/verify/proof.ts';
-import { sha256 } from '../../io/crypto/digest.ts';
+import { buildSnapshotId } from '#core/aws/deployed-names.ts';
+import { LedgerholdError } from '#core/errors.ts';
+import { type BackupData, getKindOfId, listData } from '#core/kinds/kinds.ts';
+import { RDS } from '#core/kinds/rds.ts';
+import { ComponentName } from '#core/names.ts';
+import type { Manifest } from '#core/sets/manifest.ts';
+import { getLocation, listWithRetained, type VolumeListing, wasLocationListed } from '#core/sets/volumes.ts';
+import { parseComponentFromReferenceKey } from '#core/snapshots/janitor.ts';
+import { createUnknownFinding, type Finding } from '#core/verify/proof.ts';
+import { sha256 } from '#io/crypto/digest.ts';
 
 /** The volume snapshots or pgBackRest backups of one place, or why it could not be listed. */
 export type PlaceListing = VolumeListing | string;

@@ -1,9 +1,9 @@
-import { ignoreError } from '../../core/errors.ts';
-import type { Manifest } from '../../core/sets/manifest.ts';
-import { EndReceipt } from '../../core/sets/receipts.ts';
-import { continuesPositions } from '../../core/sets/summary.ts';
-import { ColdObject, type Vault } from '../../core/vault.ts';
-import { memoize } from '../../io/async/memoize.ts';
+import { ignoreError } from '#core/errors.ts';
+import type { Manifest } from '#core/sets/manifest.ts';
+import { EndReceipt } from '#core/sets/receipts.ts';
+import { continuesPositions } from '#core/sets/summary.ts';
+import { ColdObject, type Vault } from '#core/vault.ts';
+import { memoize } from '#io/async/memoize.ts';
 import { readIfCited } from '../logs/documents.ts';
 import { readManifestIfIntact } from '../logs/manifests.ts';
 

@@ -1,13 +1,13 @@
 /** Gathers the records that `decidePresence` asks about. */
 
-import { hasNumber } from '../../core/audit/audit.ts';
-import type { CopyFacts, FilesLeft, PresenceFacts } from '../../core/decision/presence.ts';
-import { getReadAt, listDamage } from '../../core/evidence/queries.ts';
-import type { Evidence } from '../../core/evidence/record.ts';
-import { listData } from '../../core/kinds/kinds.ts';
-import type { Manifest, Tombstone } from '../../core/sets/manifest.ts';
-import type { Vault } from '../../core/vault.ts';
-import { memoizeFirstCall } from '../../io/async/memoize.ts';
+import { hasNumber } from '#core/audit/audit.ts';
+import type { CopyFacts, FilesLeft, PresenceFacts } from '#core/decision/presence.ts';
+import { getReadAt, listDamage } from '#core/evidence/queries.ts';
+import type { Evidence } from '#core/evidence/record.ts';
+import { listData } from '#core/kinds/kinds.ts';
+import type { Manifest, Tombstone } from '#core/sets/manifest.ts';
+import type { Vault } from '#core/vault.ts';
+import { memoizeFirstCall } from '#io/async/memoize.ts';
 import type { Trust } from '../logs/trust.ts';
 import { isGivenUp } from './given-up.ts';
 import { openRemovalLog } from './removals.ts';

@@ -1,8 +1,8 @@
-import { toInstant } from '../../core/names.ts';
-import type { Signer } from '../../core/ports.ts';
-import { continuesPositions, RetentionSummary } from '../../core/sets/summary.ts';
-import { DAY_MS } from '../../core/time/day.ts';
-import type { Vault } from '../../core/vault.ts';
+import { toInstant } from '#core/names.ts';
+import type { Signer } from '#core/ports.ts';
+import { continuesPositions, RetentionSummary } from '#core/sets/summary.ts';
+import { DAY_MS } from '#core/time/day.ts';
+import type { Vault } from '#core/vault.ts';
 import { mapLazilyInGrowingBatches } from '../access/concurrency.ts';
 import { getManifestsPrefix, getTombstonesPrefix } from '../layout/layout.ts';
 import { putSigned } from '../logs/documents.ts';

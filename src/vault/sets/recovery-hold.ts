@@ -1,7 +1,7 @@
-import type { Hold } from '../../core/sets/hold.ts';
-import type { Manifest } from '../../core/sets/manifest.ts';
-import { getProbeFailures } from '../../core/sets/probed.ts';
-import type { Vault } from '../../core/vault.ts';
+import type { Hold } from '#core/sets/hold.ts';
+import type { Manifest } from '#core/sets/manifest.ts';
+import { getProbeFailures } from '#core/sets/probed.ts';
+import type { Vault } from '#core/vault.ts';
 import { readManifestsNewestFirst } from './newest.ts';
 
 /** The holder of a backup that a recovery has restored without making all its checks. */

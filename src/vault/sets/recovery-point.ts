@@ -1,10 +1,10 @@
-import { ignoreError } from '../../core/errors.ts';
-import { findStandstill } from '../../core/sets/ledger-time.ts';
-import type { Manifest } from '../../core/sets/manifest.ts';
-import { EndReceipt } from '../../core/sets/receipts.ts';
-import { getRecoveryPoint } from '../../core/sets/recovery-point.ts';
-import { ColdObject, type Vault } from '../../core/vault.ts';
-import { mapConcurrent } from '../../io/async/map-concurrent.ts';
+import { ignoreError } from '#core/errors.ts';
+import { findStandstill } from '#core/sets/ledger-time.ts';
+import type { Manifest } from '#core/sets/manifest.ts';
+import { EndReceipt } from '#core/sets/receipts.ts';
+import { getRecoveryPoint } from '#core/sets/recovery-point.ts';
+import { ColdObject, type Vault } from '#core/vault.ts';
+import { mapConcurrent } from '#io/async/map-concurrent.ts';
 import { readIfCited } from '../logs/documents.ts';
 
 /** Reads a backup's receipts for `getRecoveryPoint`. One that is damaged or in cold storage is left out. */

@@ -1,10 +1,10 @@
 /** The record of the backups that retention has removed from a second vault. It is written before they are deleted. */
 
 import * as z from 'zod';
-import { joinRanges, Ranges } from '../../core/audit/audit.ts';
-import { COPY_DRILLS_PREFIX } from '../../core/drills/copies.ts';
-import { ALL_NODES } from '../../core/sets/retention-state.ts';
-import type { Vault } from '../../core/vault.ts';
+import { joinRanges, Ranges } from '#core/audit/audit.ts';
+import { COPY_DRILLS_PREFIX } from '#core/drills/copies.ts';
+import { ALL_NODES } from '#core/sets/retention-state.ts';
+import type { Vault } from '#core/vault.ts';
 import { openTaskState, type StatePlace, type TaskState } from '../records/task-state.ts';
 
 const Removals = z.strictObject({ removed: Ranges });

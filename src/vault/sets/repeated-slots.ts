@@ -1,8 +1,8 @@
-import { ignoreError } from '../../core/errors.ts';
-import { Instant } from '../../core/names.ts';
-import { ColdObject, type Vault } from '../../core/vault.ts';
-import { mapConcurrent } from '../../io/async/map-concurrent.ts';
-import { memoizeSuccesses } from '../../io/async/memoize.ts';
+import { ignoreError } from '#core/errors.ts';
+import { Instant } from '#core/names.ts';
+import { ColdObject, type Vault } from '#core/vault.ts';
+import { mapConcurrent } from '#io/async/map-concurrent.ts';
+import { memoizeSuccesses } from '#io/async/memoize.ts';
 import { findFirstIndex } from '../access/listing.ts';
 import { getLeaseKey } from '../layout/layout.ts';
 import { readManifestIfIntact } from '../logs/manifests.ts';

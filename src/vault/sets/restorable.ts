@@ -1,5 +1,5 @@
-import { defineError } from '../../core/errors.ts';
-import type { Finding } from '../../core/verify/proof.ts';
+import { defineError } from '#core/errors.ts';
+import type { Finding } from '#core/verify/proof.ts';
 import { UNKNOWN_SIGNER_REMEDY } from '../logs/trust.ts';
 import { SIGNER_UNTRUSTED } from '../logs/verify-log.ts';
 

@@ -4,10 +4,10 @@ import {
   matchesCapturedPositions,
   OrderViolated,
   type Reading,
-} from '../../core/sets/positions.ts';
-import type { EndReceipt } from '../../core/sets/receipts.ts';
-import { formatCounterName, formatCounterValue } from '../../core/text/format-counter.ts';
-import type { Protocol } from '../../protocols/protocol.ts';
+} from '#core/sets/positions.ts';
+import type { EndReceipt } from '#core/sets/receipts.ts';
+import { formatCounterName, formatCounterValue } from '#core/text/format-counter.ts';
+import type { Protocol } from '#protocols/protocol.ts';
 import { RestoredDiffers, SetNotProven } from './restorable.ts';
 
 /** A restored component, with its readings at the capture and now. */

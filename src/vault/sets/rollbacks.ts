@@ -1,13 +1,13 @@
-import { ignoreError } from '../../core/errors.ts';
-import { formatSetId, Instant, toInstant } from '../../core/names.ts';
-import { areAddressesKnownToDiffer } from '../../core/restore/backup-guard.ts';
-import { findOrigin } from '../../core/restore/rds.ts';
-import type { RestoreEntry } from '../../core/restore/restore-log.ts';
-import { getSourceIds, isReplacementRecorded } from '../../core/restore/source-ids.ts';
-import { listGenerations } from '../../core/sets/generations.ts';
-import type { Manifest } from '../../core/sets/manifest.ts';
-import { listEarlierIdentities, listIdentities } from '../../core/sets/node-identities.ts';
-import { getReadingIfKnown, type Reading } from '../../core/sets/positions.ts';
+import { ignoreError } from '#core/errors.ts';
+import { formatSetId, Instant, toInstant } from '#core/names.ts';
+import { areAddressesKnownToDiffer } from '#core/restore/backup-guard.ts';
+import { findOrigin } from '#core/restore/rds.ts';
+import type { RestoreEntry } from '#core/restore/restore-log.ts';
+import { getSourceIds, isReplacementRecorded } from '#core/restore/source-ids.ts';
+import { listGenerations } from '#core/sets/generations.ts';
+import type { Manifest } from '#core/sets/manifest.ts';
+import { listEarlierIdentities, listIdentities } from '#core/sets/node-identities.ts';
+import { getReadingIfKnown, type Reading } from '#core/sets/positions.ts';
 import {
   BASELINE_SEARCH_BUDGET,
   getBaselineSearchCost,
@@ -15,9 +15,9 @@ import {
   getProbeFailures,
   isObservedLater,
   PROBE_NOTE,
-} from '../../core/sets/probed.ts';
-import { EndReceipt, StartReceipt } from '../../core/sets/receipts.ts';
-import { type Continuity, combineContinuity, judgeContinuity } from '../../core/sets/replacement.ts';
+} from '#core/sets/probed.ts';
+import { EndReceipt, StartReceipt } from '#core/sets/receipts.ts';
+import { type Continuity, combineContinuity, judgeContinuity } from '#core/sets/replacement.ts';
 import {
   findAcceptance,
   findAcceptor,
@@ -32,9 +32,9 @@ import {
   type PositionDrop,
   Rollback,
   SOURCE_COUNTER,
-} from '../../core/sets/rollback.ts';
-import { isInFuture } from '../../core/time/future.ts';
-import { ColdObject, type Vault, type VaultPorts } from '../../core/vault.ts';
+} from '#core/sets/rollback.ts';
+import { isInFuture } from '#core/time/future.ts';
+import { ColdObject, type Vault, type VaultPorts } from '#core/vault.ts';
 import { getRollbacksPrefix } from '../layout/layout.ts';
 import { readDocument, readIfIntact } from '../logs/documents.ts';
 import { findNewestSetSeq, readManifestIfIntact, readReceipts, type StoredManifest } from '../logs/manifests.ts';

@@ -1,10 +1,10 @@
-import { defineError, ignoreError } from '../../core/errors.ts';
-import { type Fence, formatSetId, toInstant } from '../../core/names.ts';
-import { isAbsentIdentitiesArtifact } from '../../core/sets/absent-identities.ts';
-import { EXTRA_FACT, IdentityUnread, isExtraBackup, NodeNotContinued } from '../../core/sets/extra-backup.ts';
-import { NOT_STARTED_FACT } from '../../core/sets/generations.ts';
-import { DELAYED_ORDER, Manifest } from '../../core/sets/manifest.ts';
-import { MEMBERS_NOTE } from '../../core/sets/noted-members.ts';
+import { defineError, ignoreError } from '#core/errors.ts';
+import { type Fence, formatSetId, toInstant } from '#core/names.ts';
+import { isAbsentIdentitiesArtifact } from '#core/sets/absent-identities.ts';
+import { EXTRA_FACT, IdentityUnread, isExtraBackup, NodeNotContinued } from '#core/sets/extra-backup.ts';
+import { NOT_STARTED_FACT } from '#core/sets/generations.ts';
+import { DELAYED_ORDER, Manifest } from '#core/sets/manifest.ts';
+import { MEMBERS_NOTE } from '#core/sets/noted-members.ts';
 import {
   evaluateInvariants,
   getReadingIfKnown,
@@ -12,22 +12,22 @@ import {
   OrderViolated,
   restrictInvariantsToDeclaredSources,
   type Verdict,
-} from '../../core/sets/positions.ts';
+} from '#core/sets/positions.ts';
 import {
   BASELINE_SEARCH_BUDGET,
   getBaselineSearchCost,
   getObservedReading,
   getProbeFailures,
   PROBE_NOTE,
-} from '../../core/sets/probed.ts';
-import { buildRecipientsChangeFact } from '../../core/sets/recipients.ts';
-import { OWN_RETENTION_FACT } from '../../core/sets/retention-policy.ts';
-import { formatPositionDrop, isProvisional, Rollback } from '../../core/sets/rollback.ts';
-import type { Run } from '../../core/sets/run.ts';
-import { sortIntoWaves } from '../../core/sets/waves.ts';
-import { type Vault, type VaultPorts } from '../../core/vault.ts';
-import { verifyCaptureOrder } from '../../core/verify/proof.ts';
-import type { Protocol } from '../../protocols/protocol.ts';
+} from '#core/sets/probed.ts';
+import { buildRecipientsChangeFact } from '#core/sets/recipients.ts';
+import { OWN_RETENTION_FACT } from '#core/sets/retention-policy.ts';
+import { formatPositionDrop, isProvisional, Rollback } from '#core/sets/rollback.ts';
+import type { Run } from '#core/sets/run.ts';
+import { sortIntoWaves } from '#core/sets/waves.ts';
+import { type Vault, type VaultPorts } from '#core/vault.ts';
+import { verifyCaptureOrder } from '#core/verify/proof.ts';
+import type { Protocol } from '#protocols/protocol.ts';
 import { forwardVault } from '../access/forward.ts';
 import { getManifestKey, getReceiptKey } from '../layout/layout.ts';
 import { NotADocument, parseCanonicalDocument } from '../logs/documents.ts';

@@ -1,6 +1,6 @@
-import { ignoreError } from '../../core/errors.ts';
-import { ColdObject } from '../../core/vault.ts';
-import { mapConcurrent } from '../../io/async/map-concurrent.ts';
+import { ignoreError } from '#core/errors.ts';
+import { ColdObject } from '#core/vault.ts';
+import { mapConcurrent } from '#io/async/map-concurrent.ts';
 import { SETS } from '../logs/manifest-log.ts';
 import { readManifestIfIntact } from '../logs/manifests.ts';
 import { type VerifyContext, verifyManifestOrigin } from '../logs/verify-log.ts';

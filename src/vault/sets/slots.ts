@@ -1,5 +1,5 @@
-import { DAY_MS } from '../../core/time/day.ts';
-import type { StoredObject, Vault } from '../../core/vault.ts';
+import { DAY_MS } from '#core/time/day.ts';
+import type { StoredObject, Vault } from '#core/vault.ts';
 import { getLeasesPrefix, parseKeyNumber } from '../layout/layout.ts';
 
 /** A folder with at most this many objects is listed whole, because a second request would cost more. */

@@ -1,6 +1,6 @@
-import type { Artifact } from '../../core/sets/receipts.ts';
-import { SnapshotReference } from '../../core/snapshots/snapshots.ts';
-import type { Vault } from '../../core/vault.ts';
+import type { Artifact } from '#core/sets/receipts.ts';
+import { SnapshotReference } from '#core/snapshots/snapshots.ts';
+import type { Vault } from '#core/vault.ts';
 import { readDocument } from '../logs/documents.ts';
 import { ArtifactDamaged } from '../transfer/artifact.ts';
 

@@ -1,11 +1,11 @@
 /** The read-back's questions about the backups that only a second vault has. */
 
-import { decidePresence, type FilesLeft, findFilesLeft } from '../../core/decision/presence.ts';
-import { ignoreError } from '../../core/errors.ts';
-import type { Result } from '../../core/evidence/record.ts';
-import type { Manifest } from '../../core/sets/manifest.ts';
-import { ColdObject } from '../../core/vault.ts';
-import { mapConcurrent } from '../../io/async/map-concurrent.ts';
+import { decidePresence, type FilesLeft, findFilesLeft } from '#core/decision/presence.ts';
+import { ignoreError } from '#core/errors.ts';
+import type { Result } from '#core/evidence/record.ts';
+import type { Manifest } from '#core/sets/manifest.ts';
+import { ColdObject } from '#core/vault.ts';
+import { mapConcurrent } from '#io/async/map-concurrent.ts';
 import { filterConcurrent } from '../access/concurrency.ts';
 import { FORMAT_KEY, getTombstoneKey } from '../layout/layout.ts';
 import { readManifestIfIntact } from '../logs/manifests.ts';

@@ -1,9 +1,9 @@
-import { ignoreError } from '../../core/errors.ts';
-import { MAX_SEQ, type Sha256 } from '../../core/names.ts';
-import { Manifest } from '../../core/sets/manifest.ts';
-import { RetentionSummary } from '../../core/sets/summary.ts';
-import { ColdObject, type Vault } from '../../core/vault.ts';
-import { sha256 } from '../../io/crypto/digest.ts';
+import { ignoreError } from '#core/errors.ts';
+import { MAX_SEQ, type Sha256 } from '#core/names.ts';
+import { Manifest } from '#core/sets/manifest.ts';
+import { RetentionSummary } from '#core/sets/summary.ts';
+import { ColdObject, type Vault } from '#core/vault.ts';
+import { sha256 } from '#io/crypto/digest.ts';
 import { NEWEST_KEYS } from '../access/listing.ts';
 import { getManifestKey, getTombstonesPrefix } from '../layout/layout.ts';
 import { readIfIntact } from '../logs/documents.ts';

@@ -1,7 +1,7 @@
-import { LedgerholdError } from '../../core/errors.ts';
-import { classifyLeftoverRuns } from '../../core/sets/leftovers.ts';
-import type { RetentionSummary } from '../../core/sets/summary.ts';
-import { ColdObject, type Vault, type VaultJanitor } from '../../core/vault.ts';
+import { LedgerholdError } from '#core/errors.ts';
+import { classifyLeftoverRuns } from '#core/sets/leftovers.ts';
+import type { RetentionSummary } from '#core/sets/summary.ts';
+import { ColdObject, type Vault, type VaultJanitor } from '#core/vault.ts';
 import { type HeldAttempts, removeObject } from '../files/remove.ts';
 import { getAttemptPrefix, getChunksPrefix } from '../layout/layout.ts';
 import { isKeyOfKind, parseAttempt } from '../layout/parse-key.ts';

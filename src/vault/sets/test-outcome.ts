@@ -1,7 +1,7 @@
-import { defineError, type LedgerholdError } from '../../core/errors.ts';
-import type { SetReport } from '../../core/verify/verify-report.ts';
-import { PostgresToolFailed } from '../../io/postgres/errors.ts';
-import { getSqlState, isEnvironmentState } from '../../io/postgres/sql-state.ts';
+import { defineError, type LedgerholdError } from '#core/errors.ts';
+import type { SetReport } from '#core/verify/verify-report.ts';
+import { PostgresToolFailed } from '#io/postgres/errors.ts';
+import { getSqlState, isEnvironmentState } from '#io/postgres/sql-state.ts';
 import { assertNoViolations, SetNotProven } from './restorable.ts';
 
 /** Retention has removed the backup. That is no fault, so the test has no result. */

@@ -1,6 +1,6 @@
-import { toInstant } from '../../core/names.ts';
-import { formatUserHolder, HELD_FOREVER, type Hold, HoldStatement, parseUserHolder } from '../../core/sets/hold.ts';
-import type { Manifest } from '../../core/sets/manifest.ts';
+import { toInstant } from '#core/names.ts';
+import { formatUserHolder, HELD_FOREVER, type Hold, HoldStatement, parseUserHolder } from '#core/sets/hold.ts';
+import type { Manifest } from '#core/sets/manifest.ts';
 import { type SigningPorts, storeSignerPublicKey } from '../logs/trust.ts';
 import { putHoldStatement, type StoredStatement } from './hold-statements.ts';
 import { placeRetentionHold, readPlainHolds } from './holds.ts';

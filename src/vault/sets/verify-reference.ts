@@ -1,10 +1,10 @@
-import { SnapshotCopy } from '../../core/copies/copies.ts';
-import type { Manifest } from '../../core/sets/manifest.ts';
-import type { Artifact } from '../../core/sets/receipts.ts';
-import { parseComponentFromReferenceKey } from '../../core/snapshots/janitor.ts';
-import { SnapshotReference } from '../../core/snapshots/snapshots.ts';
-import type { Vault } from '../../core/vault.ts';
-import { createNote, createViolation, type Finding } from '../../core/verify/proof.ts';
+import { SnapshotCopy } from '#core/copies/copies.ts';
+import type { Manifest } from '#core/sets/manifest.ts';
+import type { Artifact } from '#core/sets/receipts.ts';
+import { parseComponentFromReferenceKey } from '#core/snapshots/janitor.ts';
+import { SnapshotReference } from '#core/snapshots/snapshots.ts';
+import type { Vault } from '#core/vault.ts';
+import { createNote, createViolation, type Finding } from '#core/verify/proof.ts';
 import { getSnapshotCopyKey } from '../layout/layout.ts';
 import { readDocument } from '../logs/documents.ts';
 import { readOrAddFinding } from '../logs/verify-log.ts';

@@ -1,13 +1,13 @@
-import { isSameJson } from '../../core/canonical.ts';
-import { ChainManifest } from '../../core/chain/chain.ts';
-import { LedgerholdError } from '../../core/errors.ts';
-import { getKindOfArtifact } from '../../core/kinds/kinds.ts';
-import { RDS } from '../../core/kinds/rds.ts';
-import { formatSetId } from '../../core/names.ts';
-import { describeAbsentIdentities, findIdentitiesAbsence } from '../../core/sets/absent-identities.ts';
-import { isChunked } from '../../core/sets/chunks.ts';
-import { type ChainCoverage, parseChainCoverageNotes } from '../../core/sets/following.ts';
-import type { Manifest } from '../../core/sets/manifest.ts';
+import { isSameJson } from '#core/canonical.ts';
+import { ChainManifest } from '#core/chain/chain.ts';
+import { LedgerholdError } from '#core/errors.ts';
+import { getKindOfArtifact } from '#core/kinds/kinds.ts';
+import { RDS } from '#core/kinds/rds.ts';
+import { formatSetId } from '#core/names.ts';
+import { describeAbsentIdentities, findIdentitiesAbsence } from '#core/sets/absent-identities.ts';
+import { isChunked } from '#core/sets/chunks.ts';
+import { type ChainCoverage, parseChainCoverageNotes } from '#core/sets/following.ts';
+import type { Manifest } from '#core/sets/manifest.ts';
 import {
   type Comparison,
   type ComponentReading,
@@ -16,12 +16,12 @@ import {
   isOrderOnly,
   restrictInvariantsToDeclaredSources,
   type Verdict,
-} from '../../core/sets/positions.ts';
-import type { Artifact } from '../../core/sets/receipts.ts';
-import { findSharedSnapshot, sortIntoWaves, type WavePlan } from '../../core/sets/waves.ts';
-import { parseComponentFromReferenceKey } from '../../core/snapshots/janitor.ts';
-import type { Vault } from '../../core/vault.ts';
-import { COLD } from '../../core/verify/cold.ts';
+} from '#core/sets/positions.ts';
+import type { Artifact } from '#core/sets/receipts.ts';
+import { findSharedSnapshot, sortIntoWaves, type WavePlan } from '#core/sets/waves.ts';
+import { parseComponentFromReferenceKey } from '#core/snapshots/janitor.ts';
+import type { Vault } from '#core/vault.ts';
+import { COLD } from '#core/verify/cold.ts';
 import {
   createNote,
   createUnknownFinding,
@@ -29,9 +29,9 @@ import {
   type Finding,
   type ReceiptPair,
   verifyCaptureOrder,
-} from '../../core/verify/proof.ts';
-import { sha256 } from '../../io/crypto/digest.ts';
-import type { Protocol } from '../../protocols/protocol.ts';
+} from '#core/verify/proof.ts';
+import { sha256 } from '#io/crypto/digest.ts';
+import type { Protocol } from '#protocols/protocol.ts';
 import { getAttemptPrefix, getChainManifestKey, getReceiptKey } from '../layout/layout.ts';
 import { readDocument } from '../logs/documents.ts';
 import { readReceipts, type StoredManifest, toRecordedPosition } from '../logs/manifests.ts';

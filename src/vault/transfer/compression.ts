@@ -7,8 +7,8 @@ import {
   createZstdDecompress,
   zstdCompressSync,
 } from 'node:zlib';
-import type { ByteFilter } from '../../core/ports.ts';
-import { detachChunkBuffer } from '../../io/streams/chunks.ts';
+import type { ByteFilter } from '#core/ports.ts';
+import { detachChunkBuffer } from '#io/streams/chunks.ts';
 
 /** Large enough that passing a block to another thread costs little compared to compressing it. */
 const BLOCK_BYTES = 512 * 1024;

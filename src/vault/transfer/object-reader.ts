@@ -1,6 +1,6 @@
-import { getErrorMessage } from '../../core/errors.ts';
-import { VaultUnavailable } from '../../core/vault.ts';
-import { awaitEachAnswer, trackOutage } from '../../io/async/outages.ts';
+import { getErrorMessage } from '#core/errors.ts';
+import { VaultUnavailable } from '#core/vault.ts';
+import { awaitEachAnswer, trackOutage } from '#io/async/outages.ts';
 import { mayBeRefusedForm, REQUEST_FORMS, type RequestForm } from './range-fallback.ts';
 import {
   type BodyPosition,

@@ -1,5 +1,5 @@
-import { ColdObject, VaultUnavailable } from '../../core/vault.ts';
-import { listErrorCodes } from '../../io/async/outages.ts';
+import { ColdObject, VaultUnavailable } from '#core/vault.ts';
+import { listErrorCodes } from '#io/async/outages.ts';
 
 /**
  * The forms of a download request, in the order in which they are tried. A caching proxy removes the headers Range and

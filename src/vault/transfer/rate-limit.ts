@@ -1,4 +1,4 @@
-import type { Vault } from '../../core/vault.ts';
+import type { Vault } from '#core/vault.ts';
 import { forwardVault } from '../access/forward.ts';
 import { createTokenBucket, type ThrottleClock } from './throttle.ts';
 

@@ -1,5 +1,5 @@
-import { RANGE_BYTES } from '../../core/storage/download-ranges.ts';
-import type { ByteRange, ReadOptions } from '../../core/vault.ts';
+import { RANGE_BYTES } from '#core/storage/download-ranges.ts';
+import type { ByteRange, ReadOptions } from '#core/vault.ts';
 import { clampToHalfOpenRange } from '../access/get-small.ts';
 import { TRANSFER_MEMORY, type TransferMemory } from './memory.ts';
 import { createObjectReader } from './object-reader.ts';

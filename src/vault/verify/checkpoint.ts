@@ -1,7 +1,7 @@
-import { isSameJson } from '../../core/canonical.ts';
-import type { Clock } from '../../core/ports.ts';
-import { DAY_MS } from '../../core/time/day.ts';
-import { ALWAYS_VERIFIED_MANIFESTS, CHECKPOINT_DAYS, Checkpoint } from '../../core/verify/checkpoint.ts';
+import { isSameJson } from '#core/canonical.ts';
+import type { Clock } from '#core/ports.ts';
+import { DAY_MS } from '#core/time/day.ts';
+import { ALWAYS_VERIFIED_MANIFESTS, CHECKPOINT_DAYS, Checkpoint } from '#core/verify/checkpoint.ts';
 import { resolveTrustedKeys } from '../logs/trust.ts';
 import { computeListingDigest, createCachedDocumentListing, type Listing } from './listing.ts';
 import { buildMemberCheckpoints } from './members-since.ts';

@@ -4,12 +4,12 @@ import {
   type CopyCheckpoint,
   RECHECK_DAYS,
   type VerifiedObject,
-} from '../../core/members/copy-checkpoint.ts';
-import { Sha256, toInstant } from '../../core/names.ts';
-import { formatCount } from '../../core/text/format-count.ts';
-import { getVaultId, type StoredObject, type Vault } from '../../core/vault.ts';
-import { FILE_CODES, getWorstFindingStatus } from '../../core/verify/proof.ts';
-import { sha256 } from '../../io/crypto/digest.ts';
+} from '#core/members/copy-checkpoint.ts';
+import { Sha256, toInstant } from '#core/names.ts';
+import { formatCount } from '#core/text/format-count.ts';
+import { getVaultId, type StoredObject, type Vault } from '#core/vault.ts';
+import { FILE_CODES, getWorstFindingStatus } from '#core/verify/proof.ts';
+import { sha256 } from '#io/crypto/digest.ts';
 import { forwardVault } from '../access/forward.ts';
 import { hasObjects } from '../access/listing.ts';
 import type { HistoryReport } from '../chain/verify-history.ts';

@@ -1,22 +1,22 @@
-import { LedgerholdError } from '../../core/errors.ts';
-import { getKindOfArtifact } from '../../core/kinds/kinds.ts';
-import { RDS } from '../../core/kinds/rds.ts';
-import type { ByteFilter } from '../../core/ports.ts';
-import { isAbsentIdentitiesArtifact } from '../../core/sets/absent-identities.ts';
+import { LedgerholdError } from '#core/errors.ts';
+import { getKindOfArtifact } from '#core/kinds/kinds.ts';
+import { RDS } from '#core/kinds/rds.ts';
+import type { ByteFilter } from '#core/ports.ts';
+import { isAbsentIdentitiesArtifact } from '#core/sets/absent-identities.ts';
 import {
   type ComponentReading,
   evaluateInvariants,
   matchesRecordedReading,
   type Reading,
-} from '../../core/sets/positions.ts';
-import type { Artifact } from '../../core/sets/receipts.ts';
-import { formatCounter } from '../../core/text/format-counter.ts';
-import { isColdFinding } from '../../core/verify/cold.ts';
-import { createUnknownFinding, createViolation, type Finding } from '../../core/verify/proof.ts';
-import { summarizeDump } from '../../io/postgres/dumps/reader.ts';
-import { DumpDamaged, UnsupportedDump } from '../../io/postgres/errors.ts';
-import { readAllBytes } from '../../io/streams/chunks.ts';
-import type { ContentReader, Protocol } from '../../protocols/protocol.ts';
+} from '#core/sets/positions.ts';
+import type { Artifact } from '#core/sets/receipts.ts';
+import { formatCounter } from '#core/text/format-counter.ts';
+import { isColdFinding } from '#core/verify/cold.ts';
+import { createUnknownFinding, createViolation, type Finding } from '#core/verify/proof.ts';
+import { summarizeDump } from '#io/postgres/dumps/reader.ts';
+import { DumpDamaged, UnsupportedDump } from '#io/postgres/errors.ts';
+import { readAllBytes } from '#io/streams/chunks.ts';
+import type { ContentReader, Protocol } from '#protocols/protocol.ts';
 import { toColdFindings } from '../access/cold.ts';
 import { type BytesOptions, listArtifactsWithTheirChunks, verifyStoredSha256 } from '../files/verify-files.ts';
 import { type StoredManifest, toRecordedPosition } from '../logs/manifests.ts';

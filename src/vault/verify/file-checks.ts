@@ -1,7 +1,7 @@
-import type { Result, VaultRole } from '../../core/evidence/record.ts';
-import type { Manifest } from '../../core/sets/manifest.ts';
-import { getRecipients } from '../../core/sets/recipients.ts';
-import type { FileCheck, Vault } from '../../core/vault.ts';
+import type { Result, VaultRole } from '#core/evidence/record.ts';
+import type { Manifest } from '#core/sets/manifest.ts';
+import { getRecipients } from '#core/sets/recipients.ts';
+import type { FileCheck, Vault } from '#core/vault.ts';
 import { mapNodes } from '../access/concurrency.ts';
 import { readChunksOrAddFinding } from '../files/verify-files.ts';
 import { getAttemptPrefix } from '../layout/layout.ts';

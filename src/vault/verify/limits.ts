@@ -1,8 +1,8 @@
-import { BACKUP_KINDS, hasKind } from '../../core/kinds/kinds.ts';
-import type { Manifest } from '../../core/sets/manifest.ts';
-import { formatCount } from '../../core/text/format-count.ts';
-import { type SeenLog } from '../../core/verify/seen.ts';
-import type { Limit } from '../../core/verify/verify-report.ts';
+import { BACKUP_KINDS, hasKind } from '#core/kinds/kinds.ts';
+import type { Manifest } from '#core/sets/manifest.ts';
+import { formatCount } from '#core/text/format-count.ts';
+import { type SeenLog } from '#core/verify/seen.ts';
+import type { Limit } from '#core/verify/verify-report.ts';
 import { type HistoryReport } from '../chain/verify-history.ts';
 
 /** Data other than sets and chains that was not read. */

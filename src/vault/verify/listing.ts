@@ -1,8 +1,8 @@
 import { createHash } from 'node:crypto';
-import { Sha256, toInstant } from '../../core/names.ts';
-import type { StoredObject, Vault } from '../../core/vault.ts';
-import type { Checkpoint } from '../../core/verify/checkpoint.ts';
-import { mapConcurrent } from '../../io/async/map-concurrent.ts';
+import { Sha256, toInstant } from '#core/names.ts';
+import type { StoredObject, Vault } from '#core/vault.ts';
+import type { Checkpoint } from '#core/verify/checkpoint.ts';
+import { mapConcurrent } from '#io/async/map-concurrent.ts';
 import { type CachedView, createCachedView } from '../access/cached-view.ts';
 import { findFirstIndex } from '../access/listing.ts';
 import {

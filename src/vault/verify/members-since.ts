@@ -1,5 +1,5 @@
-import { type DeliveryReceipt, READ_BACK_FAULTS } from '../../core/members/delivery.ts';
-import type { ReadBack } from '../../core/members/read-back.ts';
+import { type DeliveryReceipt, READ_BACK_FAULTS } from '#core/members/delivery.ts';
+import type { ReadBack } from '#core/members/read-back.ts';
 import {
   buildContextAfterReceipt,
   type DeliverableIndex,
@@ -7,13 +7,13 @@ import {
   type ReceiptContext,
   verifyDeliveryReceipt,
   verifyReadBackFollowsPrevious,
-} from '../../core/members/verify-receipts.ts';
-import { Seq, Sha256 } from '../../core/names.ts';
-import type { Vault } from '../../core/vault.ts';
-import type { KnownMember } from '../../core/verify/checkpoint.ts';
-import { createViolation, type Finding, getWorstFindingStatus } from '../../core/verify/proof.ts';
-import type { MemberReport } from '../../core/verify/verify-report.ts';
-import { mapConcurrent } from '../../io/async/map-concurrent.ts';
+} from '#core/members/verify-receipts.ts';
+import { Seq, Sha256 } from '#core/names.ts';
+import type { Vault } from '#core/vault.ts';
+import type { KnownMember } from '#core/verify/checkpoint.ts';
+import { createViolation, type Finding, getWorstFindingStatus } from '#core/verify/proof.ts';
+import type { MemberReport } from '#core/verify/verify-report.ts';
+import { mapConcurrent } from '#io/async/map-concurrent.ts';
 import { buildDeliverableObjectIndex } from '../chain/shared-objects.ts';
 import { getReadBackKey } from '../layout/layout.ts';
 import type { Document } from '../logs/documents.ts';

@@ -1,5 +1,5 @@
-import type { StoredObject, Vault } from '../../core/vault.ts';
-import { memoizeSuccesses } from '../../io/async/memoize.ts';
+import type { StoredObject, Vault } from '#core/vault.ts';
+import { memoizeSuccesses } from '#io/async/memoize.ts';
 import { type CachedView, createCachedView } from '../access/cached-view.ts';
 
 /**

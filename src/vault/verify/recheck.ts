@@ -1,7 +1,7 @@
-import { selectObjectsToRecheck, type VerifiedObject } from '../../core/members/copy-checkpoint.ts';
-import type { StoredObject } from '../../core/vault.ts';
-import type { Finding } from '../../core/verify/proof.ts';
-import { mapConcurrent } from '../../io/async/map-concurrent.ts';
+import { selectObjectsToRecheck, type VerifiedObject } from '#core/members/copy-checkpoint.ts';
+import type { StoredObject } from '#core/vault.ts';
+import type { Finding } from '#core/verify/proof.ts';
+import { mapConcurrent } from '#io/async/map-concurrent.ts';
 import { type BytesOptions, verifySize, verifyStoredSha256 } from '../files/verify-files.ts';
 
 export interface Recheck {

@@ -1,7 +1,7 @@
-import type { Damage, Result } from '../../core/evidence/record.ts';
-import { parseSetSeq } from '../../core/names.ts';
-import type { Vault } from '../../core/vault.ts';
-import { createViolation, FILE_CODES, type Finding } from '../../core/verify/proof.ts';
+import type { Damage, Result } from '#core/evidence/record.ts';
+import { parseSetSeq } from '#core/names.ts';
+import type { Vault } from '#core/vault.ts';
+import { createViolation, FILE_CODES, type Finding } from '#core/verify/proof.ts';
 import type { VerifyReport } from './verify.ts';
 
 export const toDamageFinding = ({ file, text, at }: Damage): Finding =>

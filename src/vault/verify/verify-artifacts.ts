@@ -1,5 +1,5 @@
-import type { Artifact, Encoding } from '../../core/sets/receipts.ts';
-import { createViolation, type Finding } from '../../core/verify/proof.ts';
+import type { Artifact, Encoding } from '#core/sets/receipts.ts';
+import { createViolation, type Finding } from '#core/verify/proof.ts';
 import { toColdFindings } from '../access/cold.ts';
 import { type BytesOptions, verifyStoredSha256 } from '../files/verify-files.ts';
 import { ArtifactDamaged, openDecodedArtifactStream } from '../transfer/artifact.ts';

@@ -1,25 +1,25 @@
 import pLimit, { type LimitFunction } from 'p-limit';
-import { type CopyFacts, decidePresence, type FilesLeft } from '../../core/decision/presence.ts';
-import { getKindOfArtifact } from '../../core/kinds/kinds.ts';
-import { RDS } from '../../core/kinds/rds.ts';
-import type { VerifiedChain } from '../../core/members/copy-checkpoint.ts';
-import type { ManifestUnit } from '../../core/members/verify-receipts.ts';
-import { formatSetId, type NetworkName, NodeName, Seq } from '../../core/names.ts';
-import type { Manifest, Tombstone } from '../../core/sets/manifest.ts';
-import type { Vault } from '../../core/vault.ts';
-import { ALWAYS_VERIFIED_MANIFESTS, type Checkpoint, type KnownLog } from '../../core/verify/checkpoint.ts';
-import { createColdFinding } from '../../core/verify/cold.ts';
+import { type CopyFacts, decidePresence, type FilesLeft } from '#core/decision/presence.ts';
+import { getKindOfArtifact } from '#core/kinds/kinds.ts';
+import { RDS } from '#core/kinds/rds.ts';
+import type { VerifiedChain } from '#core/members/copy-checkpoint.ts';
+import type { ManifestUnit } from '#core/members/verify-receipts.ts';
+import { formatSetId, type NetworkName, NodeName, Seq } from '#core/names.ts';
+import type { Manifest, Tombstone } from '#core/sets/manifest.ts';
+import type { Vault } from '#core/vault.ts';
+import { ALWAYS_VERIFIED_MANIFESTS, type Checkpoint, type KnownLog } from '#core/verify/checkpoint.ts';
+import { createColdFinding } from '#core/verify/cold.ts';
 import {
   createNote,
   createUnknownFinding,
   createViolation,
   type Finding,
   getWorstFindingStatus,
-} from '../../core/verify/proof.ts';
-import type { SeenLog } from '../../core/verify/seen.ts';
-import type { Limit, MemberReport, SetReport, Status } from '../../core/verify/verify-report.ts';
-import { mapConcurrent } from '../../io/async/map-concurrent.ts';
-import type { Protocol } from '../../protocols/protocol.ts';
+} from '#core/verify/proof.ts';
+import type { SeenLog } from '#core/verify/seen.ts';
+import type { Limit, MemberReport, SetReport, Status } from '#core/verify/verify-report.ts';
+import { mapConcurrent } from '#io/async/map-concurrent.ts';
+import type { Protocol } from '#protocols/protocol.ts';
 import { mapNodes } from '../access/concurrency.ts';
 import { hasObjects } from '../access/listing.ts';
 import { withRequestLimit } from '../access/request-limit.ts';

@@ -1,5 +1,5 @@
 import { signal } from '@preact/signals';
-import type { CachedView, ProblemJson, ViewData, ViewName } from '../../features/console/contract.ts';
+import type { CachedView, ProblemJson, ViewData, ViewName } from '#features/console/contract.ts';
 
 const TOKEN_KEY = 'ledgerhold.token';
 

@@ -1,7 +1,7 @@
 import { signal } from '@preact/signals';
 import type { ComponentChildren } from 'preact';
 import { useEffect, useErrorBoundary } from 'preact/hooks';
-import type { ConsoleStateJson } from '../../features/console/contract.ts';
+import type { ConsoleStateJson } from '#features/console/contract.ts';
 import { signedOut, signOut, toUrl } from './api.ts';
 import { Icon, type IconName } from './components/icon.tsx';
 import { Jobs } from './components/jobs.tsx';

@@ -1,5 +1,5 @@
-import type { Symptom } from '../../core/checks/problems.ts';
-import type { ActionJson } from '../../features/console/contract.ts';
+import type { Symptom } from '#core/checks/problems.ts';
+import type { ActionJson } from '#features/console/contract.ts';
 
 export const findCommand = ({ actions = [] }: Symptom) => actions.find((each) => each.type === 'command');
 

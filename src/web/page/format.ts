@@ -1,4 +1,4 @@
-import { formatAge, formatSeconds } from '../../core/time/format-seconds.ts';
+import { formatAge, formatSeconds } from '#core/time/format-seconds.ts';
 
 /** Like `formatSeconds`, with tenths below ten seconds: `1.4 s`. */
 export const formatDuration = (seconds: number): string =>

@@ -1,4 +1,4 @@
-import type { StretchHistory } from '../../core/history/json.ts';
+import type { StretchHistory } from '#core/history/json.ts';
 
 /** A null bound is open. */
 export interface Bounds {

@@ -1,4 +1,4 @@
-import type { JobJson } from '../../features/console/contract.ts';
+import type { JobJson } from '#features/console/contract.ts';
 
 export type ShownJob = Partial<JobJson> & Pick<JobJson, 'id' | 'title' | 'progress' | 'outcome'>;
 

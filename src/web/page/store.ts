@@ -9,7 +9,7 @@ import type {
   ProblemJson,
   ViewData,
   ViewName,
-} from '../../features/console/contract.ts';
+} from '#features/console/contract.ts';
 import { callApi, formatViewPath, type Query, readApi, signedOut, toProblem } from './api.ts';
 import { isSuperseded, type ShownJob } from './shown-jobs.ts';
 

@@ -1,9 +1,9 @@
-import type { NodeVerdict, State } from '../../core/checks/findings.ts';
-import { listProblems, listProblemsOf } from '../../core/checks/problems.ts';
-import { isUrgent } from '../../core/checks/verdict.ts';
-import { formatCount } from '../../core/text/format-count.ts';
-import { omitSubject } from '../../core/text/subject.ts';
-import type { ConsoleStateJson, ViewData } from '../../features/console/contract.ts';
+import type { NodeVerdict, State } from '#core/checks/findings.ts';
+import { listProblems, listProblemsOf } from '#core/checks/problems.ts';
+import { isUrgent } from '#core/checks/verdict.ts';
+import { formatCount } from '#core/text/format-count.ts';
+import { omitSubject } from '#core/text/subject.ts';
+import type { ConsoleStateJson, ViewData } from '#features/console/contract.ts';
 
 /** `good` is the state `ok` without complete evidence, which is not shown in green. */
 type VerdictTone = State | 'good' | 'active';

@@ -8,7 +8,7 @@ import {
   findRetainedSecondVault,
   findRetainedSecrets,
   isVaultStackDeployed,
-} from '../../../src/aws/account/retained.ts';
+} from '#aws/account/retained.ts';
 
 const keyNumber = (n: number) => `arn:aws:kms:eu-central-1:111111111111:key/00000000-0000-4000-8000-00000000000${n}`;
 const SECRET = { Name: 'ledgerhold/acme/validator-1/identities', ARN: 'arn:secret', KmsKeyId: keyNumber(4) };

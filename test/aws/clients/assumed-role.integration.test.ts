@@ -1,8 +1,8 @@
 import { AssumeRoleCommand, STSClient } from '@aws-sdk/client-sts';
 import { expect, test } from '@jest/globals';
 import { mockClient } from 'aws-sdk-client-mock';
-import { createAssumedRoleProvider } from '../../../src/aws/clients/assumed-role.ts';
-import { callRds } from '../../../src/aws/snapshots/errors.ts';
+import { createAssumedRoleProvider } from '#aws/clients/assumed-role.ts';
+import { callRds } from '#aws/snapshots/errors.ts';
 
 const ROLE = 'arn:aws:iam::222222222222:role/ledgerhold-acme_RdsKeeper';
 const sts = mockClient(STSClient);

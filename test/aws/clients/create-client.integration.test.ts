@@ -5,9 +5,9 @@ import type { AddressInfo } from 'node:net';
 import { DescribeKeyCommand, KMSClient } from '@aws-sdk/client-kms';
 import { HeadBucketCommand } from '@aws-sdk/client-s3';
 import { afterEach, expect, jest, test } from '@jest/globals';
-import { createAwsClient } from '../../../src/aws/clients/create-client.ts';
-import { readAwsFailure } from '../../../src/aws/clients/translate-error.ts';
-import { createMemberS3Client } from '../../../src/aws/s3/client.ts';
+import { createAwsClient } from '#aws/clients/create-client.ts';
+import { readAwsFailure } from '#aws/clients/translate-error.ts';
+import { createMemberS3Client } from '#aws/s3/client.ts';
 
 const ACCESS = { region: 'eu-central-1', credentials: { accessKeyId: 'dummy', secretAccessKey: 'dummy' } };
 

@@ -5,7 +5,7 @@ import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, test } from '@jest/globals';
-import { openS3Vault } from '../../../src/aws/open.ts';
+import { openS3Vault } from '#aws/open.ts';
 
 test('an open vault reads a renewed credentials file, and wrong credentials fail after one request', async () => {
   const folder = await mkdtemp(join(tmpdir(), 'ledgerhold-test-'));

@@ -6,16 +6,16 @@ import { CopyDBSnapshotCommand, ModifyDBInstanceCommand, RDSClient } from '@aws-
 import { HeadObjectCommand, ListObjectsV2Command, PutObjectCommand, S3Client } from '@aws-sdk/client-s3';
 import { SecretsManagerClient } from '@aws-sdk/client-secrets-manager';
 import { afterAll, describe, expect, test } from '@jest/globals';
-import { createAwsClient } from '../../../src/aws/clients/create-client.ts';
-import { describeKey } from '../../../src/aws/kms/key-states.ts';
-import { createS3BucketContext } from '../../../src/aws/s3/bucket.ts';
-import { awaitS3AndTranslateErrors } from '../../../src/aws/s3/errors.ts';
-import { createTokenSecret } from '../../../src/aws/secrets/token-secret.ts';
-import { callRds } from '../../../src/aws/snapshots/errors.ts';
-import { callEc2 } from '../../../src/aws/volumes/errors.ts';
-import { omitCallDetails } from '../../../src/core/aws/call-details.ts';
-import { findDenial } from '../../../src/core/aws/denial.ts';
-import type { LedgerholdError } from '../../../src/core/errors.ts';
+import { createAwsClient } from '#aws/clients/create-client.ts';
+import { describeKey } from '#aws/kms/key-states.ts';
+import { createS3BucketContext } from '#aws/s3/bucket.ts';
+import { awaitS3AndTranslateErrors } from '#aws/s3/errors.ts';
+import { createTokenSecret } from '#aws/secrets/token-secret.ts';
+import { callRds } from '#aws/snapshots/errors.ts';
+import { callEc2 } from '#aws/volumes/errors.ts';
+import { omitCallDetails } from '#core/aws/call-details.ts';
+import { findDenial } from '#core/aws/denial.ts';
+import type { LedgerholdError } from '#core/errors.ts';
 import { serve } from '../../support/loopback.ts';
 
 // The sentences follow the IAM and S3 User Guides. They pass through the SDK's own parser for each protocol.

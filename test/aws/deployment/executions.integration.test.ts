@@ -1,10 +1,10 @@
 import { describe, expect, test } from '@jest/globals';
-import { run as planWaves } from '../../../lambdas/plan-waves/run.ts';
-import { run as startCapture } from '../../../lambdas/start-capture/run.ts';
-import { createDeploymentExecutionsClient } from '../../../src/aws/deployment/executions.ts';
-import { getBackupMachineName } from '../../../src/core/aws/deployed-names.ts';
-import { buildExecutionName, type Executions, isExecutionArn } from '../../../src/core/aws/executions.ts';
-import { Fence } from '../../../src/core/names.ts';
+import { createDeploymentExecutionsClient } from '#aws/deployment/executions.ts';
+import { getBackupMachineName } from '#core/aws/deployed-names.ts';
+import { buildExecutionName, type Executions, isExecutionArn } from '#core/aws/executions.ts';
+import { Fence } from '#core/names.ts';
+import { run as planWaves } from '#lambdas/plan-waves/run.ts';
+import { run as startCapture } from '#lambdas/start-capture/run.ts';
 import { type FakeStepFunctions, startFakeStepFunctions } from '../../fakes/aws/step-functions.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
 import { createExecutionSteps, DEPLOYMENT, MACHINE } from '../../support/cli/on-aws.ts';

@@ -1,7 +1,7 @@
 import { InvokeCommand, LambdaClient } from '@aws-sdk/client-lambda';
 import { expect, test } from '@jest/globals';
 import { mockClient } from 'aws-sdk-client-mock';
-import { openProbe } from '../../../src/aws/deployment/probe.ts';
+import { openProbe } from '#aws/deployment/probe.ts';
 
 const credentials = { accessKeyId: 'key', secretAccessKey: 'secret' };
 const lambda = new LambdaClient({ region: 'eu-central-1', endpoint: 'http://127.0.0.1:9', credentials });

@@ -1,7 +1,7 @@
 import { expect, test } from '@jest/globals';
-import { createDrillJanitor } from '../../../src/aws/drills/janitor.ts';
-import { toRdsTags } from '../../../src/aws/snapshots/describe.ts';
-import { buildDrillTags, DRILL_PREFIX } from '../../../src/core/drills/copies.ts';
+import { createDrillJanitor } from '#aws/drills/janitor.ts';
+import { toRdsTags } from '#aws/snapshots/describe.ts';
+import { buildDrillTags, DRILL_PREFIX } from '#core/drills/copies.ts';
 import { createFakeRds } from '../../fakes/snapshots/rds.ts';
 import { createDeletionHandlers } from '../../support/drills/deletions.ts';
 

@@ -1,11 +1,11 @@
 import { InvokeCommand, LambdaClient } from '@aws-sdk/client-lambda';
 import { beforeEach, describe, expect, test } from '@jest/globals';
 import { mockClient } from 'aws-sdk-client-mock';
-import { createRestoredDatabaseReader } from '../../../src/aws/drills/reader.ts';
-import { buildIsolatedRestoreTarget, DRILL_PREFIX } from '../../../src/core/drills/copies.ts';
-import { ComponentName } from '../../../src/core/names.ts';
-import type { RdsTarget } from '../../../src/core/restore/rds.ts';
-import { sha256 } from '../../../src/io/crypto/digest.ts';
+import { createRestoredDatabaseReader } from '#aws/drills/reader.ts';
+import { buildIsolatedRestoreTarget, DRILL_PREFIX } from '#core/drills/copies.ts';
+import { ComponentName } from '#core/names.ts';
+import type { RdsTarget } from '#core/restore/rds.ts';
+import { sha256 } from '#io/crypto/digest.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
 import { createFakeRds } from '../../fakes/snapshots/rds.ts';
 import { holdStatus } from '../../fakes/snapshots/state.ts';

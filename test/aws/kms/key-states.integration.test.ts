@@ -1,7 +1,7 @@
 import { DescribeKeyCommand, type KeyState, KMSClient } from '@aws-sdk/client-kms';
 import { describe, expect, test } from '@jest/globals';
 import { mockClient } from 'aws-sdk-client-mock';
-import { createKeyInspector, findKeyUnusableReason } from '../../../src/aws/kms/key-states.ts';
+import { createKeyInspector, findKeyUnusableReason } from '#aws/kms/key-states.ts';
 
 const ARN = 'arn:aws:kms:eu-central-1:111111111111:key/1';
 

@@ -16,23 +16,18 @@ import {
 } from '@aws-sdk/client-kms';
 import { describe, expect, test } from '@jest/globals';
 import { mockClient } from 'aws-sdk-client-mock';
-import { createDeployedDecryption, createDeployedEncryption } from '../../../src/aws/kms/kms-age.ts';
+import { createDeployedDecryption, createDeployedEncryption } from '#aws/kms/kms-age.ts';
 import {
   createEnvelopeDecryption,
   createKmsEncryption,
   createKmsUnwrapper,
   EnvelopeDamaged,
-} from '../../../src/aws/kms/kms-envelope.ts';
-import { createKmsSigner } from '../../../src/aws/kms/kms-signer.ts';
-import { toCanonicalBytes } from '../../../src/core/canonical.ts';
-import type { ByteFilter } from '../../../src/core/ports.ts';
-import {
-  createAgeDecryption,
-  createAgeEncryption,
-  generateAgeIdentity,
-  WrongIdentity,
-} from '../../../src/io/crypto/age.ts';
-import { computeKeyFingerprint, verifySignature } from '../../../src/io/crypto/signatures.ts';
+} from '#aws/kms/kms-envelope.ts';
+import { createKmsSigner } from '#aws/kms/kms-signer.ts';
+import { toCanonicalBytes } from '#core/canonical.ts';
+import type { ByteFilter } from '#core/ports.ts';
+import { createAgeDecryption, createAgeEncryption, generateAgeIdentity, WrongIdentity } from '#io/crypto/age.ts';
+import { computeKeyFingerprint, verifySignature } from '#io/crypto/signatures.ts';
 import { collect, createSampleBytes, splitIntoChunks } from '../../support/bytes.ts';
 import { captureRejection, dumpError } from '../../support/errors.ts';
 

@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
-import { createS3Destination } from '../../../src/aws/members/s3-destination.ts';
-import { createMemberS3Client } from '../../../src/aws/s3/client.ts';
+import { createS3Destination } from '#aws/members/s3-destination.ts';
+import { createMemberS3Client } from '#aws/s3/client.ts';
 import { OWNER, type S3Request } from '../../fakes/aws/s3-memory.ts';
 import {
   isAllowedAddOnly,

@@ -11,15 +11,15 @@ import {
   type S3Client,
 } from '@aws-sdk/client-s3';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
-import { type Destination, MemberRefused } from '../../../src/core/members/delivery.ts';
-import type { Member } from '../../../src/core/members/members.ts';
-import { getMemberPrefix, NetworkName } from '../../../src/core/names.ts';
-import { sha256 } from '../../../src/io/crypto/digest.ts';
-import { getProtocol } from '../../../src/protocols/registry.ts';
-import { runDestinationCheck } from '../../../src/vault/members/check.ts';
-import { readMember, readMembers, updateMember } from '../../../src/vault/members/members.ts';
-import { readBackMemberFiles } from '../../../src/vault/members/read-back-member.ts';
-import { verifyVault } from '../../../src/vault/verify/verify.ts';
+import { type Destination, MemberRefused } from '#core/members/delivery.ts';
+import type { Member } from '#core/members/members.ts';
+import { getMemberPrefix, NetworkName } from '#core/names.ts';
+import { sha256 } from '#io/crypto/digest.ts';
+import { getProtocol } from '#protocols/registry.ts';
+import { runDestinationCheck } from '#vault/members/check.ts';
+import { readMember, readMembers, updateMember } from '#vault/members/members.ts';
+import { readBackMemberFiles } from '#vault/members/read-back-member.ts';
+import { verifyVault } from '#vault/verify/verify.ts';
 import { behavesLikeADestination } from '../../conformance/behaves-like-a-destination.ts';
 import { createHistoryRunner } from '../../support/chain/toy-history.ts';
 import { findVersitygw } from '../../support/emulators/versitygw.ts';

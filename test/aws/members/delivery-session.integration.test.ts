@@ -8,8 +8,8 @@ import {
   createDeliveryClient,
   createSessionCredentials,
   type DeliverySession,
-} from '../../../src/aws/members/delivery-session.ts';
-import { getMemberPrefix } from '../../../src/core/names.ts';
+} from '#aws/members/delivery-session.ts';
+import { getMemberPrefix } from '#core/names.ts';
 
 const MEMBER = '111111111111';
 const US = '999999999999';

@@ -1,7 +1,7 @@
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
-import { createS3Destination } from '../../../src/aws/members/s3-destination.ts';
-import { type Deliverable, type Destination, MemberUnavailable } from '../../../src/core/members/delivery.ts';
-import { sha256 } from '../../../src/io/crypto/digest.ts';
+import { createS3Destination } from '#aws/members/s3-destination.ts';
+import { type Deliverable, type Destination, MemberUnavailable } from '#core/members/delivery.ts';
+import { sha256 } from '#io/crypto/digest.ts';
 import { type MemberBucketFixture, PREFIX, SOURCE, startMemberBucketFixture } from '../../support/members/buckets.ts';
 
 const body = Buffer.from('a chain file of many blocks');

@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
-import { openS3Destination } from '../../../src/aws/open.ts';
-import { sha256 } from '../../../src/io/crypto/digest.ts';
+import { openS3Destination } from '#aws/open.ts';
+import { sha256 } from '#io/crypto/digest.ts';
 import { OWNER } from '../../fakes/aws/s3-memory.ts';
 import { type MemberBucketFixture, PREFIX, SOURCE, startMemberBucketFixture } from '../../support/members/buckets.ts';
 

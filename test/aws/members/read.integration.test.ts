@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
-import { createS3Destination } from '../../../src/aws/members/s3-destination.ts';
-import { MemberRefused, MemberUnavailable } from '../../../src/core/members/delivery.ts';
+import { createS3Destination } from '#aws/members/s3-destination.ts';
+import { MemberRefused, MemberUnavailable } from '#core/members/delivery.ts';
 import {
   createAddAndReadPolicy,
   isAllowedAddOnly,

@@ -1,18 +1,18 @@
 import { createHash } from 'node:crypto';
 import { crc32 } from 'node:zlib';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
-import { createS3Destination, type S3DestinationOptions } from '../../../src/aws/members/s3-destination.ts';
-import { createMemberS3Client } from '../../../src/aws/s3/client.ts';
-import { HistoryDamaged } from '../../../src/core/chain/chain.ts';
+import { createS3Destination, type S3DestinationOptions } from '#aws/members/s3-destination.ts';
+import { createMemberS3Client } from '#aws/s3/client.ts';
+import { HistoryDamaged } from '#core/chain/chain.ts';
 import {
   type Deliverable,
   type Destination,
   MemberRefused,
   MemberUnavailable,
   type Stored,
-} from '../../../src/core/members/delivery.ts';
-import { VaultUnavailable } from '../../../src/core/vault.ts';
-import { sha256 } from '../../../src/io/crypto/digest.ts';
+} from '#core/members/delivery.ts';
+import { VaultUnavailable } from '#core/vault.ts';
+import { sha256 } from '#io/crypto/digest.ts';
 import { computeCrc64Base64 } from '../../fakes/aws/crc64-nvme.ts';
 import type { Fault } from '../../fakes/aws/faulty-s3.ts';
 import { type Operation, OWNER } from '../../fakes/aws/s3-memory.ts';

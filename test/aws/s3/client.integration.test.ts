@@ -3,8 +3,8 @@ import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { HeadObjectCommand } from '@aws-sdk/client-s3';
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
-import { createS3ClientAndVaultOptions } from '../../../src/aws/open.ts';
-import { createMemberS3Client, createS3Client } from '../../../src/aws/s3/client.ts';
+import { createS3ClientAndVaultOptions } from '#aws/open.ts';
+import { createMemberS3Client, createS3Client } from '#aws/s3/client.ts';
 
 /** As many as sixteen passes of a delivery may ask for together. */
 const TOGETHER = 300;

@@ -1,8 +1,8 @@
 import type { S3Client } from '@aws-sdk/client-s3';
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
-import { createS3Client } from '../../../src/aws/s3/client.ts';
-import { testCompatibilityIfNotAws } from '../../../src/aws/s3/compatibility.ts';
-import { createS3Versions } from '../../../src/aws/s3/versions.ts';
+import { createS3Client } from '#aws/s3/client.ts';
+import { testCompatibilityIfNotAws } from '#aws/s3/compatibility.ts';
+import { createS3Versions } from '#aws/s3/versions.ts';
 import { type FaultyS3, startFaultyS3 } from '../../fakes/aws/faulty-s3.ts';
 import type { S3Request, S3Response } from '../../fakes/aws/s3-memory.ts';
 

@@ -1,7 +1,7 @@
 import { describe, expect, test } from '@jest/globals';
-import { createS3Client } from '../../../src/aws/s3/client.ts';
-import { createPresignedUrlProvider } from '../../../src/aws/s3/downloads.ts';
-import { InvalidKey } from '../../../src/vault/layout/keys.ts';
+import { createS3Client } from '#aws/s3/client.ts';
+import { createPresignedUrlProvider } from '#aws/s3/downloads.ts';
+import { InvalidKey } from '#vault/layout/keys.ts';
 
 describe('a download URL for a vault object', () => {
   const credentials = { accessKeyId: 'ASIAEXAMPLE', secretAccessKey: 'secret', sessionToken: 'session' };

@@ -1,10 +1,10 @@
 import { setTimeout } from 'node:timers/promises';
 import { CreateBucketCommand, type S3Client } from '@aws-sdk/client-s3';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
-import { createS3Client } from '../../../src/aws/s3/client.ts';
-import { createPresignedUrlProvider } from '../../../src/aws/s3/downloads.ts';
-import { createS3Vault } from '../../../src/aws/s3/vault.ts';
-import type { Downloads } from '../../../src/core/ports.ts';
+import { createS3Client } from '#aws/s3/client.ts';
+import { createPresignedUrlProvider } from '#aws/s3/downloads.ts';
+import { createS3Vault } from '#aws/s3/vault.ts';
+import type { Downloads } from '#core/ports.ts';
 import { findVersitygw, startVersitygw, type Versitygw } from '../../support/emulators/versitygw.ts';
 
 const binary = findVersitygw();

@@ -1,9 +1,9 @@
 import { createHash } from 'node:crypto';
 import { S3Client } from '@aws-sdk/client-s3';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
-import { createS3Client, S3_LIMITS } from '../../../src/aws/s3/client.ts';
-import { createS3Janitor, createS3Vault, type S3VaultOptions } from '../../../src/aws/s3/vault.ts';
-import { KeyTaken, VaultUnavailable } from '../../../src/core/vault.ts';
+import { createS3Client, S3_LIMITS } from '#aws/s3/client.ts';
+import { createS3Janitor, createS3Vault, type S3VaultOptions } from '#aws/s3/vault.ts';
+import { KeyTaken, VaultUnavailable } from '#core/vault.ts';
 import { type FaultyS3, startFaultyS3 } from '../../fakes/aws/faulty-s3.ts';
 import { type Operation, OWNER } from '../../fakes/aws/s3-memory.ts';
 

@@ -1,10 +1,10 @@
 import { createHash } from 'node:crypto';
 import type { S3Client } from '@aws-sdk/client-s3';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
-import { createS3Client } from '../../../src/aws/s3/client.ts';
-import { createS3MultipartCopier } from '../../../src/aws/s3/large-copy.ts';
-import { createS3Vault, type S3VaultOptions } from '../../../src/aws/s3/vault.ts';
-import { KeyTaken, NoSuchKey, VaultUnavailable } from '../../../src/core/vault.ts';
+import { createS3Client } from '#aws/s3/client.ts';
+import { createS3MultipartCopier } from '#aws/s3/large-copy.ts';
+import { createS3Vault, type S3VaultOptions } from '#aws/s3/vault.ts';
+import { KeyTaken, NoSuchKey, VaultUnavailable } from '#core/vault.ts';
 import { type FaultyS3, startFaultyS3 } from '../../fakes/aws/faulty-s3.ts';
 import { type Operation, OWNER } from '../../fakes/aws/s3-memory.ts';
 import { pollUntilDefined } from '../../support/processes.ts';

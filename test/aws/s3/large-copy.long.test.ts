@@ -1,10 +1,10 @@
 import { createHash } from 'node:crypto';
 import { CreateBucketCommand } from '@aws-sdk/client-s3';
 import { expect, test } from '@jest/globals';
-import { createS3Client } from '../../../src/aws/s3/client.ts';
-import { createS3MultipartCopier } from '../../../src/aws/s3/large-copy.ts';
-import { createS3Vault } from '../../../src/aws/s3/vault.ts';
-import { KeyTaken } from '../../../src/core/vault.ts';
+import { createS3Client } from '#aws/s3/client.ts';
+import { createS3MultipartCopier } from '#aws/s3/large-copy.ts';
+import { createS3Vault } from '#aws/s3/vault.ts';
+import { KeyTaken } from '#core/vault.ts';
 import { findVersitygw, startVersitygw } from '../../support/emulators/versitygw.ts';
 
 const binary = findVersitygw();

@@ -1,8 +1,8 @@
 import { ListObjectVersionsCommand, PutObjectRetentionCommand, type S3Client } from '@aws-sdk/client-s3';
 import { expect, test } from '@jest/globals';
-import { createLockRenewer } from '../../../src/aws/s3/locks.ts';
-import { DEFAULT_LOCK } from '../../../src/core/storage/object-lock.ts';
-import { recordAwaitingCopy } from '../../../src/vault/policy/awaiting-copy.ts';
+import { createLockRenewer } from '#aws/s3/locks.ts';
+import { DEFAULT_LOCK } from '#core/storage/object-lock.ts';
+import { recordAwaitingCopy } from '#vault/policy/awaiting-copy.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
 
 const getDump = (slot: string): string => `sets/bank/runs/${slot}/1/app.bin`;

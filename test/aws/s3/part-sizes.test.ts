@@ -1,6 +1,6 @@
 import { describe, expect, test } from '@jest/globals';
-import { getUploadPartSize, MAX_PART_BYTES, MAX_PARTS, splitIntoParts } from '../../../src/aws/s3/part-sizes.ts';
-import { computeBufferLimit } from '../../../src/vault/transfer/memory.ts';
+import { getUploadPartSize, MAX_PART_BYTES, MAX_PARTS, splitIntoParts } from '#aws/s3/part-sizes.ts';
+import { computeBufferLimit } from '#vault/transfer/memory.ts';
 
 const GIB = 1024 ** 3;
 

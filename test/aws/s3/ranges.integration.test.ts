@@ -1,12 +1,12 @@
 import { randomBytes } from 'node:crypto';
 import { crc32 } from 'node:zlib';
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
-import { createS3Client } from '../../../src/aws/s3/client.ts';
-import { encodeCrc32AsBase64 } from '../../../src/aws/s3/multipart.ts';
-import { createS3Vault } from '../../../src/aws/s3/vault.ts';
-import { createS3Versions } from '../../../src/aws/s3/versions.ts';
-import type { Vault, VaultVersions } from '../../../src/core/vault.ts';
-import { readAllBytes } from '../../../src/io/streams/chunks.ts';
+import { createS3Client } from '#aws/s3/client.ts';
+import { encodeCrc32AsBase64 } from '#aws/s3/multipart.ts';
+import { createS3Vault } from '#aws/s3/vault.ts';
+import { createS3Versions } from '#aws/s3/versions.ts';
+import type { Vault, VaultVersions } from '#core/vault.ts';
+import { readAllBytes } from '#io/streams/chunks.ts';
 import { type FaultyS3, startFaultyS3 } from '../../fakes/aws/faulty-s3.ts';
 import { buildS3Error } from '../../fakes/aws/s3-memory.ts';
 

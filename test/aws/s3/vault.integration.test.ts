@@ -1,5 +1,5 @@
-import { createS3Client } from '../../../src/aws/s3/client.ts';
-import { createS3Janitor, createS3Vault } from '../../../src/aws/s3/vault.ts';
+import { createS3Client } from '#aws/s3/client.ts';
+import { createS3Janitor, createS3Vault } from '#aws/s3/vault.ts';
 import { behavesLikeAVault } from '../../conformance/behaves-like-a-vault.ts';
 import { startFaultyS3 } from '../../fakes/aws/faulty-s3.ts';
 import { OWNER } from '../../fakes/aws/s3-memory.ts';

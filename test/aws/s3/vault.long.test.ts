@@ -7,9 +7,9 @@ import {
   type S3Client,
 } from '@aws-sdk/client-s3';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
-import { createS3Client } from '../../../src/aws/s3/client.ts';
-import { createS3Janitor, createS3Vault, type S3VaultOptions } from '../../../src/aws/s3/vault.ts';
-import { VaultUnavailable } from '../../../src/core/vault.ts';
+import { createS3Client } from '#aws/s3/client.ts';
+import { createS3Janitor, createS3Vault, type S3VaultOptions } from '#aws/s3/vault.ts';
+import { VaultUnavailable } from '#core/vault.ts';
 import { behavesLikeAVault } from '../../conformance/behaves-like-a-vault.ts';
 import { findVersitygw, startVersitygw, type Versitygw } from '../../support/emulators/versitygw.ts';
 

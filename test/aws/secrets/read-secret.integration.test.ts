@@ -6,7 +6,7 @@ import {
 } from '@aws-sdk/client-secrets-manager';
 import { beforeEach, describe, expect, test } from '@jest/globals';
 import { mockClient } from 'aws-sdk-client-mock';
-import { readSecretValue, SecretUnavailable } from '../../../src/aws/secrets/read-secret.ts';
+import { readSecretValue, SecretUnavailable } from '#aws/secrets/read-secret.ts';
 
 const client = new SecretsManagerClient({ region: 'eu-central-1' });
 const mock = mockClient(client);

@@ -3,21 +3,17 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { ECSClient } from '@aws-sdk/client-ecs';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
-import { createCaptureSourceByKind } from '../../../lambdas/start-capture/sources.ts';
-import { combineCaptureTrackers, createCaptureDispatcher } from '../../../src/aws/sets/deployed-captures.ts';
-import { type DeployedSource } from '../../../src/aws/sets/deployed-source.ts';
-import {
-  createFinishedCaptureTracker,
-  createLambdaSource,
-  type StoreBytes,
-} from '../../../src/aws/sets/lambda-captures.ts';
-import { createRdsClient } from '../../../src/aws/snapshots/client.ts';
-import { CaptureSources } from '../../../src/core/aws/capture-sources.ts';
-import { KmsUnavailable } from '../../../src/core/aws/kms.ts';
-import { ComponentName, Fence, Instant, NetworkName, NodeName, Slot } from '../../../src/core/names.ts';
-import type { CaptureOrder, Encryption } from '../../../src/core/ports.ts';
-import type { Vault } from '../../../src/core/vault.ts';
-import { createFolderVault } from '../../../src/local/folder/folder-vault.ts';
+import { combineCaptureTrackers, createCaptureDispatcher } from '#aws/sets/deployed-captures.ts';
+import { type DeployedSource } from '#aws/sets/deployed-source.ts';
+import { createFinishedCaptureTracker, createLambdaSource, type StoreBytes } from '#aws/sets/lambda-captures.ts';
+import { createRdsClient } from '#aws/snapshots/client.ts';
+import { CaptureSources } from '#core/aws/capture-sources.ts';
+import { KmsUnavailable } from '#core/aws/kms.ts';
+import { ComponentName, Fence, Instant, NetworkName, NodeName, Slot } from '#core/names.ts';
+import type { CaptureOrder, Encryption } from '#core/ports.ts';
+import type { Vault } from '#core/vault.ts';
+import { createCaptureSourceByKind } from '#lambdas/start-capture/sources.ts';
+import { createFolderVault } from '#local/folder/folder-vault.ts';
 import { createFakeSecretsManager } from '../../fakes/aws/secrets-manager.ts';
 
 let folder: string;

@@ -2,10 +2,10 @@ import { randomBytes } from 'node:crypto';
 import { gunzipSync } from 'node:zlib';
 import { PutSecretValueCommand } from '@aws-sdk/client-secrets-manager';
 import { describe, expect, test } from '@jest/globals';
-import { CANDIDATE, promoteSecretVersion, storeCandidateSecretVersion } from '../../../src/aws/sets/secrets-store.ts';
-import { getIdentitiesSecretName } from '../../../src/core/aws/deployed-names.ts';
-import { PLACEHOLDER } from '../../../src/core/sets/identities-secret.ts';
-import { sha256 } from '../../../src/io/crypto/digest.ts';
+import { CANDIDATE, promoteSecretVersion, storeCandidateSecretVersion } from '#aws/sets/secrets-store.ts';
+import { getIdentitiesSecretName } from '#core/aws/deployed-names.ts';
+import { PLACEHOLDER } from '#core/sets/identities-secret.ts';
+import { sha256 } from '#io/crypto/digest.ts';
 import { createFakeSecretsManager } from '../../fakes/aws/secrets-manager.ts';
 import { captureRejection, dumpError } from '../../support/errors.ts';
 

@@ -1,7 +1,7 @@
 import { expect, test } from '@jest/globals';
-import { createRdsClient } from '../../../src/aws/snapshots/client.ts';
-import { fetchSnapshotQuotas } from '../../../src/aws/snapshots/quotas.ts';
-import { requireSourceUsableInTurn } from '../../../src/aws/snapshots/source.ts';
+import { createRdsClient } from '#aws/snapshots/client.ts';
+import { fetchSnapshotQuotas } from '#aws/snapshots/quotas.ts';
+import { requireSourceUsableInTurn } from '#aws/snapshots/source.ts';
 import { createFakeRds } from '../../fakes/snapshots/rds.ts';
 import { holdStatus } from '../../fakes/snapshots/state.ts';
 

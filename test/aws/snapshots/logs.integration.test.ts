@@ -1,6 +1,6 @@
 import { beforeEach, describe, expect, test } from '@jest/globals';
-import { createRestoreWindowReader } from '../../../src/aws/snapshots/logs.ts';
-import { formatIsoSeconds, Instant } from '../../../src/core/names.ts';
+import { createRestoreWindowReader } from '#aws/snapshots/logs.ts';
+import { formatIsoSeconds, Instant } from '#core/names.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
 import { createFakeRds, type FakeRds } from '../../fakes/snapshots/rds.ts';
 import { captureRestoreTarget, type RdsFixture, runRestoreSteps } from '../../support/snapshots/rds-copies.ts';

@@ -1,6 +1,6 @@
 import { expect, test } from '@jest/globals';
-import { createTopologyReader } from '../../../src/aws/snapshots/replication-topology.ts';
-import { SourceUnusable } from '../../../src/core/snapshots/rds.ts';
+import { createTopologyReader } from '#aws/snapshots/replication-topology.ts';
+import { SourceUnusable } from '#core/snapshots/rds.ts';
 import { createFakeRds } from '../../fakes/snapshots/rds.ts';
 
 test('a database’s Multi-AZ standby and read replicas are discovered from RDS', async () => {

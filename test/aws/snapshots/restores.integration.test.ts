@@ -1,10 +1,10 @@
 import { beforeEach, describe, expect, test } from '@jest/globals';
-import { createSnapshotRestorer } from '../../../src/aws/snapshots/restores.ts';
-import type { RdsSource } from '../../../src/aws/snapshots/source.ts';
-import { buildDrillTags } from '../../../src/core/drills/copies.ts';
-import { Instant } from '../../../src/core/names.ts';
-import { buildRestoreTags, matchesSnapshotReferenceTags, type RdsTarget } from '../../../src/core/restore/rds.ts';
-import { describeSettingsNotRestored } from '../../../src/core/restore/rds-settings.ts';
+import { createSnapshotRestorer } from '#aws/snapshots/restores.ts';
+import type { RdsSource } from '#aws/snapshots/source.ts';
+import { buildDrillTags } from '#core/drills/copies.ts';
+import { Instant } from '#core/names.ts';
+import { buildRestoreTags, matchesSnapshotReferenceTags, type RdsTarget } from '#core/restore/rds.ts';
+import { describeSettingsNotRestored } from '#core/restore/rds-settings.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
 import { createFakeRds, type FakeRds } from '../../fakes/snapshots/rds.ts';
 import { holdStatus } from '../../fakes/snapshots/state.ts';

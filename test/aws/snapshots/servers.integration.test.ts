@@ -1,8 +1,8 @@
 import { beforeEach, describe, expect, test } from '@jest/globals';
-import { takeRdsSnapshots } from '../../../src/aws/snapshots/servers.ts';
-import type { RdsSource } from '../../../src/aws/snapshots/source.ts';
-import { ComponentName, Fence, NetworkName, NodeName, Slot } from '../../../src/core/names.ts';
-import { NotQuiet } from '../../../src/core/sets/quiesce.ts';
+import { takeRdsSnapshots } from '#aws/snapshots/servers.ts';
+import type { RdsSource } from '#aws/snapshots/source.ts';
+import { ComponentName, Fence, NetworkName, NodeName, Slot } from '#core/names.ts';
+import { NotQuiet } from '#core/sets/quiesce.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
 import { createFakeRds, type FakeRds } from '../../fakes/snapshots/rds.ts';
 import { holdStatus } from '../../fakes/snapshots/state.ts';

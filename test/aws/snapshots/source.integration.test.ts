@@ -1,5 +1,5 @@
 import { expect, test } from '@jest/globals';
-import { requireUsableSource } from '../../../src/aws/snapshots/source.ts';
+import { requireUsableSource } from '#aws/snapshots/source.ts';
 import { createFakeRds } from '../../fakes/snapshots/rds.ts';
 
 const OWN = 'arn:aws:rds:eu-central-1:111111111111:cluster:ledger';

@@ -1,12 +1,12 @@
 import { describe, expect, test } from '@jest/globals';
-import { createEc2Deps } from '../../../src/aws/volumes/deps.ts';
-import { createEbsJanitor } from '../../../src/aws/volumes/janitor.ts';
-import { createEbsSnapshotOperations } from '../../../src/aws/volumes/open.ts';
-import { startEbsSnapshots } from '../../../src/aws/volumes/snapshots.ts';
-import { listSetKmsKeys } from '../../../src/core/rotation/node-keys.ts';
-import type { PendingSnapshot } from '../../../src/core/sets/volumes.ts';
-import { findEbsVolume } from '../../../src/core/sets/volumes-ebs.ts';
-import { parseVolumeReading } from '../../../src/protocols/schema/volumes.ts';
+import { createEc2Deps } from '#aws/volumes/deps.ts';
+import { createEbsJanitor } from '#aws/volumes/janitor.ts';
+import { createEbsSnapshotOperations } from '#aws/volumes/open.ts';
+import { startEbsSnapshots } from '#aws/volumes/snapshots.ts';
+import { listSetKmsKeys } from '#core/rotation/node-keys.ts';
+import type { PendingSnapshot } from '#core/sets/volumes.ts';
+import { findEbsVolume } from '#core/sets/volumes-ebs.ts';
+import { parseVolumeReading } from '#protocols/schema/volumes.ts';
 import { createFakeEc2 } from '../../fakes/volumes/ec2.ts';
 
 const KEY = 'arn:aws:kms:eu-central-1:111111111111:key/11111111-1111-1111-1111-111111111111';

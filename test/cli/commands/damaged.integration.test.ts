@@ -2,8 +2,8 @@ import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
-import { createFolderVault } from '../../../src/local/folder/folder-vault.ts';
-import { getLeaseKey, getManifestKey } from '../../../src/vault/layout/layout.ts';
+import { createFolderVault } from '#local/folder/folder-vault.ts';
+import { getLeaseKey, getManifestKey } from '#vault/layout/layout.ts';
 import { runCli } from '../../support/cli/cli.ts';
 import { generateKeys, runToyBackup } from '../../support/sets/toy-sets.ts';
 

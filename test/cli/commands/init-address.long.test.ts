@@ -2,9 +2,9 @@ import { spawn } from 'node:child_process';
 import { mkdir, readdir, readFile, rm, symlink, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, test } from '@jest/globals';
-import { APP_DATABASE, PARTICIPANT_DATABASE } from '../../../src/cli/demo/network/engines.ts';
-import { startValidatorEndpoint } from '../../../src/cli/demo/network/validator-endpoint.ts';
-import { findDatabases } from '../../../src/features/setup/discover/databases.ts';
+import { APP_DATABASE, PARTICIPANT_DATABASE } from '#cli/demo/network/engines.ts';
+import { startValidatorEndpoint } from '#cli/demo/network/validator-endpoint.ts';
+import { findDatabases } from '#features/setup/discover/databases.ts';
 import {
   createTempFolder,
   describeWithGeth,

@@ -2,7 +2,7 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
-import { parseConfig } from '../../../src/config/parse.ts';
+import { parseConfig } from '#config/parse.ts';
 import { runCli } from '../../support/cli/cli.ts';
 
 const NODES = `nodes: # ours

@@ -1,6 +1,6 @@
 import { cp, rm } from 'node:fs/promises';
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
-import { Assessment } from '../../../src/core/checks/findings.ts';
+import { Assessment } from '#core/checks/findings.ts';
 import { openFakeSite, type Site } from '../../support/checks/site.ts';
 
 let site: Site;

@@ -2,9 +2,9 @@ import { mkdtemp, readdir, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
-import { isUnderWay } from '../../../src/core/alarms/maintenance.ts';
-import { createFolderVault } from '../../../src/local/folder/folder-vault.ts';
-import { readMaintenance } from '../../../src/vault/records/maintenance.ts';
+import { isUnderWay } from '#core/alarms/maintenance.ts';
+import { createFolderVault } from '#local/folder/folder-vault.ts';
+import { readMaintenance } from '#vault/records/maintenance.ts';
 import { runCli } from '../../support/cli/cli.ts';
 import { generateKeys, runToyBackup } from '../../support/sets/toy-sets.ts';
 

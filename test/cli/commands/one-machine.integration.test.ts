@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
 import { parse } from 'yaml';
-import { areVaultsOnThisMachine } from '../../../src/features/shared/inventory/vault-place.ts';
+import { areVaultsOnThisMachine } from '#features/shared/inventory/vault-place.ts';
 import { startFakeEthereumNode } from '../../fakes/chain/ethereum-node.ts';
 import { buildToyChain } from '../../support/chain/toy-chain.ts';
 import { openFakeSite } from '../../support/checks/site.ts';

@@ -2,7 +2,7 @@ import { mkdir, mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
-import { CONDA_PACKAGES } from '../../../src/io/postgres/packages/pinned.ts';
+import { CONDA_PACKAGES } from '#io/postgres/packages/pinned.ts';
 import { runCli } from '../../support/cli/cli.ts';
 
 /** Of the versions that are known for this kind of machine. */

@@ -2,12 +2,12 @@ import { execFileSync } from 'node:child_process';
 import { mkdir, readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, test } from '@jest/globals';
-import { Instant, NetworkName, NodeName } from '../../../src/core/names.ts';
-import { WrittenReport } from '../../../src/features/reports/report.ts';
-import { sha256 } from '../../../src/io/crypto/digest.ts';
-import { createFolderVault } from '../../../src/local/folder/folder-vault.ts';
-import { createKeyFileSigner } from '../../../src/local/keys/key-file-signer.ts';
-import { recordDrill } from '../../../src/vault/sets/drills.ts';
+import { Instant, NetworkName, NodeName } from '#core/names.ts';
+import { WrittenReport } from '#features/reports/report.ts';
+import { sha256 } from '#io/crypto/digest.ts';
+import { createFolderVault } from '#local/folder/folder-vault.ts';
+import { createKeyFileSigner } from '#local/keys/key-file-signer.ts';
+import { recordDrill } from '#vault/sets/drills.ts';
 import { startChainCli } from '../../support/chain/cli.ts';
 import { runCli } from '../../support/cli/cli.ts';
 

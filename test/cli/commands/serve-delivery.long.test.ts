@@ -3,12 +3,12 @@ import { mkdir, readdir, rename, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
-import { VaultUnavailable } from '../../../src/core/vault.ts';
-import { assessNetwork } from '../../../src/features/checks/assess.ts';
-import { type OpenRegistry, openOrInitializeMemberRegistry } from '../../../src/features/members/registry.ts';
-import { createMembersJob } from '../../../src/features/serve/jobs/delivery.ts';
-import type { Context } from '../../../src/features/shared/context.ts';
-import type { MemberStatus } from '../../../src/vault/members/status.ts';
+import { VaultUnavailable } from '#core/vault.ts';
+import { assessNetwork } from '#features/checks/assess.ts';
+import { type OpenRegistry, openOrInitializeMemberRegistry } from '#features/members/registry.ts';
+import { createMembersJob } from '#features/serve/jobs/delivery.ts';
+import type { Context } from '#features/shared/context.ts';
+import type { MemberStatus } from '#vault/members/status.ts';
 import { type ChainCli, startChainCli } from '../../support/chain/cli.ts';
 import { loadTestContext } from '../../support/context.ts';
 

@@ -1,12 +1,12 @@
 import { chmod, mkdir, readdir, readFile, rm, utimes, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
-import { findLastGoodRestore, getReadAt } from '../../../src/core/evidence/queries.ts';
-import { testFreshBackup } from '../../../src/features/restore/drill/keyless-test.ts';
-import { serveOnce } from '../../../src/features/serve/serve.ts';
-import type { ProgressEvent } from '../../../src/features/shared/context.ts';
-import { resolveTrustedKeys } from '../../../src/vault/logs/trust.ts';
-import { readEvidence } from '../../../src/vault/records/evidence.ts';
+import { findLastGoodRestore, getReadAt } from '#core/evidence/queries.ts';
+import { testFreshBackup } from '#features/restore/drill/keyless-test.ts';
+import { serveOnce } from '#features/serve/serve.ts';
+import type { ProgressEvent } from '#features/shared/context.ts';
+import { resolveTrustedKeys } from '#vault/logs/trust.ts';
+import { readEvidence } from '#vault/records/evidence.ts';
 import { type CliFixture, startCliFixture, waitForResult } from '../../support/cli/fixture.ts';
 import { loadTestContext } from '../../support/context.ts';
 import { startTestPostgres } from '../../support/postgres/test-server.ts';

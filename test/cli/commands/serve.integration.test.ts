@@ -1,7 +1,7 @@
 import { expect, test } from '@jest/globals';
-import { startMetricsServer } from '../../../src/features/serve/metrics/server.ts';
-import { serveUntilAborted } from '../../../src/features/serve/serve.ts';
-import type { ProgressEvent } from '../../../src/features/shared/context.ts';
+import { startMetricsServer } from '#features/serve/metrics/server.ts';
+import { serveUntilAborted } from '#features/serve/serve.ts';
+import type { ProgressEvent } from '#features/shared/context.ts';
 import { runCli } from '../../support/cli/cli.ts';
 import { serve } from '../../support/loopback.ts';
 import { pollUntilDefined } from '../../support/processes.ts';

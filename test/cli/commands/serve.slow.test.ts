@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
-import { signWebhookBody } from '../../../src/features/serve/notifications/notify.ts';
+import { signWebhookBody } from '#features/serve/notifications/notify.ts';
 import { type CliFixture, startCliFixture, waitForResult } from '../../support/cli/fixture.ts';
 import { type Loopback, readRequestBody, serve } from '../../support/loopback.ts';
 import { describeWithPostgres } from '../../support/postgres.ts';

@@ -1,5 +1,5 @@
 import { expect, test } from '@jest/globals';
-import { readRestoreLog } from '../../../src/vault/sets/backup-guard.ts';
+import { readRestoreLog } from '#vault/sets/backup-guard.ts';
 import { runCli } from '../../support/cli/cli.ts';
 import { readRequestBody, serve } from '../../support/loopback.ts';
 import { startStack } from '../../support/restore/rds-stack.ts';

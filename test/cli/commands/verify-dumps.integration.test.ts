@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { gzipSync, zstdCompressSync } from 'node:zlib';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
-import type { Facts } from '../../../src/core/sets/facts.ts';
+import type { Facts } from '#core/sets/facts.ts';
 import { runCli } from '../../support/cli/cli.ts';
 import { renderPlainDump } from '../../support/sets/canton-dumps.ts';
 import {

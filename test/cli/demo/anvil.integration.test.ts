@@ -2,7 +2,7 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, test } from '@jest/globals';
-import { findAnvilBinary, startAnvil } from '../../../src/cli/demo/network/anvil.ts';
+import { findAnvilBinary, startAnvil } from '#cli/demo/network/anvil.ts';
 
 test('the demo finds no Anvil binary without its npm package', async () => {
   const folder = await mkdtemp(join(tmpdir(), 'ledgerhold-anvil-'));

@@ -1,7 +1,7 @@
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
-import { type OAuthServer, startOAuthServer } from '../../../src/cli/demo/network/oauth-server.ts';
-import { createDemoParticipant } from '../../../src/cli/demo/network/participant.ts';
-import { startValidatorEndpoint, type ValidatorEndpoint } from '../../../src/cli/demo/network/validator-endpoint.ts';
+import { type OAuthServer, startOAuthServer } from '#cli/demo/network/oauth-server.ts';
+import { createDemoParticipant } from '#cli/demo/network/participant.ts';
+import { startValidatorEndpoint, type ValidatorEndpoint } from '#cli/demo/network/validator-endpoint.ts';
 import { FAULTS } from '../../support/sets/endpoint-faults.ts';
 
 const who = createDemoParticipant('demo-validator');

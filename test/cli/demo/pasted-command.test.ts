@@ -2,7 +2,7 @@ import { mkdir, mkdtemp, realpath, rm, symlink, writeFile } from 'node:fs/promis
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
-import { createPasteFormat } from '../../../src/cli/demo/pasted-command.ts';
+import { createPasteFormat } from '#cli/demo/pasted-command.ts';
 
 let top: string;
 const at = (path: string) => join(top, path);

@@ -1,9 +1,9 @@
 import { expect, test } from '@jest/globals';
 import * as z from 'zod';
-import { createAdviceRenderer } from '../../../src/cli/render/advice.ts';
-import { createScreen, type Screen } from '../../../src/cli/render/screen.ts';
-import { MANUAL_FOLDER } from '../../../src/features/shared/system/package-root.ts';
-import { UsageError } from '../../../src/features/shared/usage-error.ts';
+import { createAdviceRenderer } from '#cli/render/advice.ts';
+import { createScreen, type Screen } from '#cli/render/screen.ts';
+import { MANUAL_FOLDER } from '#features/shared/system/package-root.ts';
+import { UsageError } from '#features/shared/usage-error.ts';
 import { assertAdviceNamesStack } from '../../support/cli/stack-advice.ts';
 
 const DATA = '`ledgerhold backup` read /state/Mine.yaml and docs/cli.md';

@@ -2,7 +2,7 @@ import { Writable } from 'node:stream';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { stripVTControlCharacters } from 'node:util';
 import { expect, test } from '@jest/globals';
-import { createBarProgress } from '../../../src/cli/render/bars.ts';
+import { createBarProgress } from '#cli/render/bars.ts';
 
 /** A terminal, as far as bars are drawn on it: everything that was ever written. */
 function terminal() {

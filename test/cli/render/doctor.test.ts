@@ -1,8 +1,8 @@
 import { expect, test } from '@jest/globals';
-import { createAdviceRenderer } from '../../../src/cli/render/advice.ts';
-import { formatDoctorReport } from '../../../src/cli/render/doctor.ts';
-import type { Assessment } from '../../../src/core/checks/findings.ts';
-import type { DoctorFinding } from '../../../src/features/doctor/doctor.ts';
+import { createAdviceRenderer } from '#cli/render/advice.ts';
+import { formatDoctorReport } from '#cli/render/doctor.ts';
+import type { Assessment } from '#core/checks/findings.ts';
+import type { DoctorFinding } from '#features/doctor/doctor.ts';
 
 const createFinding = (id: string, fields: Partial<DoctorFinding>): DoctorFinding => ({
   check: { id, title: id, needs: 'node' },

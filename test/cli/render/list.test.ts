@@ -1,8 +1,8 @@
 import { expect, test } from '@jest/globals';
-import { formatBackupLines, layOutBackupTable } from '../../../src/cli/render/sets/backup-table.ts';
-import { buildSetTable, shortenKeepReasons } from '../../../src/cli/render/sets/sets.ts';
-import { type KeepReason } from '../../../src/core/decision/keep-reasons.ts';
-import { listVaultSets, type SetList } from '../../../src/features/status/sets/list.ts';
+import { formatBackupLines, layOutBackupTable } from '#cli/render/sets/backup-table.ts';
+import { buildSetTable, shortenKeepReasons } from '#cli/render/sets/sets.ts';
+import { type KeepReason } from '#core/decision/keep-reasons.ts';
+import { listVaultSets, type SetList } from '#features/status/sets/list.ts';
 import { printOnTerminal } from '../../support/cli/terminal.ts';
 import { BACKED_UP_AT, SET_NODE, useStatusFolder } from '../../support/status-folder.ts';
 

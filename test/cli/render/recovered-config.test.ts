@@ -1,6 +1,6 @@
 import { expect, test } from '@jest/globals';
-import { formatRecoveredConfig } from '../../../src/cli/render/setup.ts';
-import type { RecoveredConfig } from '../../../src/features/setup/recover-config.ts';
+import { formatRecoveredConfig } from '#cli/render/setup.ts';
+import type { RecoveredConfig } from '#features/setup/recover-config.ts';
 
 const MOVED: RecoveredConfig = {
   file: '/project/ledgerhold.yaml',

@@ -1,13 +1,13 @@
 import { describe, expect, jest, test } from '@jest/globals';
-import { formatFailure, toFailureJson } from '../../../src/cli/render/failure.ts';
-import { computeRate, createLineBasedProgressView, formatProgress } from '../../../src/cli/render/progress.ts';
-import { renderLeftoverRows } from '../../../src/cli/render/restore/leftover-databases.ts';
-import { createCaptureProgress } from '../../../src/cli/render/sets/capture-progress.ts';
-import { formatTakeOver } from '../../../src/cli/render/setup.ts';
-import { formatBytes } from '../../../src/core/text/format-bytes.ts';
-import { VaultUnavailable } from '../../../src/core/vault.ts';
-import { Interrupted } from '../../../src/features/shared/errors/interrupted.ts';
-import { formatSeconds, formatTable, formatTimeAgo } from '../../../src/features/shared/format.ts';
+import { formatFailure, toFailureJson } from '#cli/render/failure.ts';
+import { computeRate, createLineBasedProgressView, formatProgress } from '#cli/render/progress.ts';
+import { renderLeftoverRows } from '#cli/render/restore/leftover-databases.ts';
+import { createCaptureProgress } from '#cli/render/sets/capture-progress.ts';
+import { formatTakeOver } from '#cli/render/setup.ts';
+import { formatBytes } from '#core/text/format-bytes.ts';
+import { VaultUnavailable } from '#core/vault.ts';
+import { Interrupted } from '#features/shared/errors/interrupted.ts';
+import { formatSeconds, formatTable, formatTimeAgo } from '#features/shared/format.ts';
 
 test('each database left behind by a restore gets one line, with the command that removes it', () => {
   const left = {

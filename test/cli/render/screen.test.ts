@@ -1,9 +1,9 @@
 import { describe, expect, test } from '@jest/globals';
 import * as z from 'zod';
-import { getExitCode } from '../../../src/cli/exit-codes.ts';
-import { createScreen } from '../../../src/cli/render/screen.ts';
-import { ConfigInvalid } from '../../../src/config/parse.ts';
-import { VaultUnavailable } from '../../../src/core/vault.ts';
+import { getExitCode } from '#cli/exit-codes.ts';
+import { createScreen } from '#cli/render/screen.ts';
+import { ConfigInvalid } from '#config/parse.ts';
+import { VaultUnavailable } from '#core/vault.ts';
 
 /** What a server, a database or a member may be called, or answer. */
 const FOREIGN = [

@@ -1,8 +1,8 @@
 import { expect, test } from '@jest/globals';
-import { createAdviceRenderer } from '../../../src/cli/render/advice.ts';
-import { formatServeResult } from '../../../src/cli/render/serve.ts';
-import { toServeJson } from '../../../src/features/serve/json.ts';
-import { type ServedSlot } from '../../../src/features/serve/slots/slot-work.ts';
+import { createAdviceRenderer } from '#cli/render/advice.ts';
+import { formatServeResult } from '#cli/render/serve.ts';
+import { toServeJson } from '#features/serve/json.ts';
+import { type ServedSlot } from '#features/serve/slots/slot-work.ts';
 import { toTestAssessment } from '../../support/alarms/assessment.ts';
 
 const formatServedSlots = (slots: ServedSlot[], assessment = toTestAssessment()) =>

@@ -1,7 +1,7 @@
 import { expect, test } from '@jest/globals';
-import { createAdviceRenderer } from '../../../src/cli/render/advice.ts';
-import { formatSetDetails } from '../../../src/cli/render/sets/show.ts';
-import type { SetDetails } from '../../../src/features/status/sets/details.ts';
+import { createAdviceRenderer } from '#cli/render/advice.ts';
+import { formatSetDetails } from '#cli/render/sets/show.ts';
+import type { SetDetails } from '#features/status/sets/details.ts';
 
 test('`show` does not print a database’s pg_dump version twice', () => {
   const at = '2026-11-21T04:00:00Z';

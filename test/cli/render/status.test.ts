@@ -1,11 +1,11 @@
 import { describe, expect, test } from '@jest/globals';
-import { getCheckExitCode } from '../../../src/cli/commands/status-codes.ts';
-import { formatOverview, type Overview } from '../../../src/cli/render/status/overview.ts';
-import { toAssessment } from '../../../src/core/checks/assessment.ts';
-import type { Assessment, Recovery } from '../../../src/core/checks/findings.ts';
-import { type CheckFinding, type ProblemFinding, toUnreadDatabaseFinding } from '../../../src/core/checks/results.ts';
-import { createNetworkStatusReader } from '../../../src/features/status/network/status.ts';
-import { DatabaseUnavailable } from '../../../src/io/postgres/errors.ts';
+import { getCheckExitCode } from '#cli/commands/status-codes.ts';
+import { formatOverview, type Overview } from '#cli/render/status/overview.ts';
+import { toAssessment } from '#core/checks/assessment.ts';
+import type { Assessment, Recovery } from '#core/checks/findings.ts';
+import { type CheckFinding, type ProblemFinding, toUnreadDatabaseFinding } from '#core/checks/results.ts';
+import { createNetworkStatusReader } from '#features/status/network/status.ts';
+import { DatabaseUnavailable } from '#io/postgres/errors.ts';
 import { createHistoryRunner } from '../../support/chain/toy-history.ts';
 import { printOnTerminal, type TerminalOptions } from '../../support/cli/terminal.ts';
 import { BACKED_UP_AT, CHAIN_NODE_CONFIG, SET_NODE, useStatusFolder } from '../../support/status-folder.ts';

@@ -1,8 +1,8 @@
 import { stripVTControlCharacters } from 'node:util';
 import { describe, expect, test } from '@jest/globals';
 import * as z from 'zod';
-import { createScreen } from '../../../src/cli/render/screen.ts';
-import { wrapLines } from '../../../src/cli/render/wrap.ts';
+import { createScreen } from '#cli/render/screen.ts';
+import { wrapLines } from '#cli/render/wrap.ts';
 
 function print(text: string[], { isTTY = true, columns = 80, env = {}, isDocument = false } = {}): string {
   let written = '';

@@ -1,7 +1,7 @@
 import { expect, test } from '@jest/globals';
-import { createAdviceRenderer } from '../../../src/cli/render/advice.ts';
-import { formatVerifyResult } from '../../../src/cli/render/verify.ts';
-import type { VerifyResult } from '../../../src/features/verify/verify-backups.ts';
+import { createAdviceRenderer } from '#cli/render/advice.ts';
+import { formatVerifyResult } from '#cli/render/verify.ts';
+import type { VerifyResult } from '#features/verify/verify-backups.ts';
 
 const NOT_READ = { status: 'unknown', findings: [{ level: 'note', code: 'SECOND_VAULT_UNREACHABLE' }] };
 

@@ -1,11 +1,11 @@
 import { describe, expect, test } from '@jest/globals';
 import { parse as parseYaml } from 'yaml';
-import { groupNodesIntoStacks } from '../../../src/config/aws/node-groups.ts';
-import { findAwsProblems } from '../../../src/config/aws/problems.ts';
-import { computeCopyBudgets } from '../../../src/config/aws/snapshots.ts';
-import { parseConfigForCdkDeploy } from '../../../src/config/for-deployment.ts';
-import { findPlaceholders } from '../../../src/config/placeholders.ts';
-import { generateAgeIdentity } from '../../../src/io/crypto/age.ts';
+import { groupNodesIntoStacks } from '#config/aws/node-groups.ts';
+import { findAwsProblems } from '#config/aws/problems.ts';
+import { computeCopyBudgets } from '#config/aws/snapshots.ts';
+import { parseConfigForCdkDeploy } from '#config/for-deployment.ts';
+import { findPlaceholders } from '#config/placeholders.ts';
+import { generateAgeIdentity } from '#io/crypto/age.ts';
 
 const aws = { account: '111111111111', region: 'eu-central-1' };
 const vpc = { id: 'vpc-0a1b2c3d', subnets: ['subnet-0a1b2c3d', 'subnet-0b1b2c3d'], securityGroups: ['sg-0a1b2c3d'] };

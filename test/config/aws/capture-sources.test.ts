@@ -1,7 +1,7 @@
 import { expect, test } from '@jest/globals';
-import { getCaptureSources } from '../../../src/config/aws/capture-sources.ts';
-import { parseConfig } from '../../../src/config/parse.ts';
-import { CaptureSources } from '../../../src/core/aws/capture-sources.ts';
+import { getCaptureSources } from '#config/aws/capture-sources.ts';
+import { parseConfig } from '#config/parse.ts';
+import { CaptureSources } from '#core/aws/capture-sources.ts';
 
 const ARN = 'arn:aws:secretsmanager:eu-central-1:111111111111:secret:validator-AbCdEf';
 const config = (identities: string, more = '') => `

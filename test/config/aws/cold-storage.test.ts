@@ -1,7 +1,7 @@
 import { expect, test } from '@jest/globals';
-import { findColdStorageWarning, findTransition } from '../../../src/config/aws/cold-storage.ts';
-import { parseConfig } from '../../../src/config/parse.ts';
-import { explainHarmfulRules } from '../../../src/core/storage/lifecycle-rules.ts';
+import { findColdStorageWarning, findTransition } from '#config/aws/cold-storage.ts';
+import { parseConfig } from '#config/parse.ts';
+import { explainHarmfulRules } from '#core/storage/lifecycle-rules.ts';
 
 const AWS = "aws: { account: '111111111111', region: eu-central-1 }";
 const DUMPED = "protocol: canton, components: { participant: { postgres: { url: 'postgres://127.0.0.1/p' } } }";

@@ -1,10 +1,10 @@
 import { expect, test } from '@jest/globals';
 import { App } from 'aws-cdk-lib';
 import { Template } from 'aws-cdk-lib/assertions';
-import { createAllStacks } from '../../../lib/stacks/all-stacks.ts';
-import { UNBUNDLED } from '../../../lib/steps/step-lambda.ts';
-import { countDeployedResources } from '../../../src/config/aws/deployed.ts';
-import { parseConfigForCdkDeploy } from '../../../src/config/for-deployment.ts';
+import { countDeployedResources } from '#config/aws/deployed.ts';
+import { parseConfigForCdkDeploy } from '#config/for-deployment.ts';
+import { createAllStacks } from '#lib/stacks/all-stacks.ts';
+import { UNBUNDLED } from '#lib/steps/step-lambda.ts';
 
 const AWS = "aws: { account: '111111111111', region: eu-central-1 }";
 const SECRET = "{ secretsManager: 'arn:aws:secretsmanager:eu-central-1:111111111111:secret:x-AbCdEf' }";

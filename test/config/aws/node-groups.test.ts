@@ -1,7 +1,7 @@
 import { describe, expect, test } from '@jest/globals';
-import { groupNodesIntoStacks } from '../../../src/config/aws/node-groups.ts';
-import { Config } from '../../../src/config/schema.ts';
-import { computeCaptureEnvironmentBytes, ENVIRONMENT_LIMIT } from '../../../src/core/aws/capture-environment.ts';
+import { groupNodesIntoStacks } from '#config/aws/node-groups.ts';
+import { Config } from '#config/schema.ts';
+import { computeCaptureEnvironmentBytes, ENVIRONMENT_LIMIT } from '#core/aws/capture-environment.ts';
 
 const vpc = (digit: string) => ({
   id: `vpc-${digit.repeat(8)}`,

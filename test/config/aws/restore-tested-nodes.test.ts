@@ -1,6 +1,6 @@
 import { expect, test } from '@jest/globals';
-import { getDrilledNodes } from '../../../src/config/aws/drilled-nodes.ts';
-import { Config } from '../../../src/config/schema.ts';
+import { getDrilledNodes } from '#config/aws/drilled-nodes.ts';
+import { Config } from '#config/schema.ts';
 
 const node = (name: string, source: object, more: object = {}) => ({
   name,

@@ -1,6 +1,6 @@
 import { expect, test } from '@jest/globals';
-import { listRegionalValues, moveToSecondAccount } from '../../../src/config/aws/second-account.ts';
-import { Config } from '../../../src/config/schema.ts';
+import { listRegionalValues, moveToSecondAccount } from '#config/aws/second-account.ts';
+import { Config } from '#config/schema.ts';
 
 const KEY = 'arn:aws:kms:eu-central-1:111111111111:key/00000000-0000-4000-8000-000000000001';
 const createConfig = (account: string, region: string) =>

@@ -1,11 +1,11 @@
 import { expect, test } from '@jest/globals';
-import { findLongCopyQueues } from '../../../src/config/aws/copy-queue.ts';
-import { findAwsProblems } from '../../../src/config/aws/problems.ts';
-import { listSharedServers } from '../../../src/config/aws/shared-servers.ts';
-import { computeCopyBudgets, getSnapshotRetention } from '../../../src/config/aws/snapshots.ts';
-import { parseConfigForCdkDeploy } from '../../../src/config/for-deployment.ts';
-import { formatRetention } from '../../../src/core/sets/retention-policy.ts';
-import { computeRdsSnapshotBudgets } from '../../../src/features/backup/snapshot-budget.ts';
+import { findLongCopyQueues } from '#config/aws/copy-queue.ts';
+import { findAwsProblems } from '#config/aws/problems.ts';
+import { listSharedServers } from '#config/aws/shared-servers.ts';
+import { computeCopyBudgets, getSnapshotRetention } from '#config/aws/snapshots.ts';
+import { parseConfigForCdkDeploy } from '#config/for-deployment.ts';
+import { formatRetention } from '#core/sets/retention-policy.ts';
+import { computeRdsSnapshotBudgets } from '#features/backup/snapshot-budget.ts';
 
 /** Each node has a server for its app, and all share one for their participants. */
 function buildFleet(count: number, { aws = {}, node = {}, more = {} } = {}) {

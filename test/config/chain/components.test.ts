@@ -1,5 +1,5 @@
 import { expect, test } from '@jest/globals';
-import { parseConfig } from '../../../src/config/parse.ts';
+import { parseConfig } from '#config/parse.ts';
 
 function parse(client: string, component: string): unknown {
   const rpc = 'http://127.0.0.1:1';

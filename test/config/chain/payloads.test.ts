@@ -1,8 +1,8 @@
 import { describe, expect, test } from '@jest/globals';
-import { listChainCompanionNodes } from '../../../src/config/chain/payloads.ts';
-import { ConfigInvalid, parseConfig } from '../../../src/config/parse.ts';
-import { getIntervalSeconds } from '../../../src/config/sets/every.ts';
-import { requireNamedOrOnlyNode, selectNamedOrEnabledNodes } from '../../../src/features/shared/config.ts';
+import { listChainCompanionNodes } from '#config/chain/payloads.ts';
+import { ConfigInvalid, parseConfig } from '#config/parse.ts';
+import { getIntervalSeconds } from '#config/sets/every.ts';
+import { requireNamedOrOnlyNode, selectNamedOrEnabledNodes } from '#features/shared/config.ts';
 
 const config = ({ name = 'consortium', client = 'quorum', more = '', second = '' } = {}) =>
   parseConfig(

@@ -1,7 +1,7 @@
 import { expect, test } from '@jest/globals';
-import { isBackedUpOnAws } from '../../../src/config/aws/capture-sources.ts';
-import { canServeTest } from '../../../src/config/restore/restore-tests.ts';
-import { Config } from '../../../src/config/schema.ts';
+import { isBackedUpOnAws } from '#config/aws/capture-sources.ts';
+import { canServeTest } from '#config/restore/restore-tests.ts';
+import { Config } from '#config/schema.ts';
 
 const URL = 'postgres://db.example.com/participant';
 

@@ -1,8 +1,8 @@
 import { expect, test } from '@jest/globals';
-import { findAwsProblems } from '../../../src/config/aws/problems.ts';
-import { parseConfig } from '../../../src/config/parse.ts';
-import { findShortLocks } from '../../../src/config/retention/lock-periods.ts';
-import { DEFAULT_LOCK } from '../../../src/core/storage/object-lock.ts';
+import { findAwsProblems } from '#config/aws/problems.ts';
+import { parseConfig } from '#config/parse.ts';
+import { findShortLocks } from '#config/retention/lock-periods.ts';
+import { DEFAULT_LOCK } from '#core/storage/object-lock.ts';
 
 const bucket = (objectLock?: object) => ({ s3: { bucket: 'backups', objectLock } });
 const aws = (objectLock?: object) => ({ account: '111111111111', region: 'eu-central-1', objectLock });

@@ -1,10 +1,10 @@
 import { expect, test } from '@jest/globals';
-import { getCaptureSources } from '../../../src/config/aws/capture-sources.ts';
-import { findAwsProblems } from '../../../src/config/aws/problems.ts';
-import type { SetNode } from '../../../src/config/nodes.ts';
-import { parseConfig } from '../../../src/config/parse.ts';
-import { findSharedMoment } from '../../../src/config/sections/standbys.ts';
-import { countConcurrentDumps } from '../../../src/config/sets/concurrent-dumps.ts';
+import { getCaptureSources } from '#config/aws/capture-sources.ts';
+import { findAwsProblems } from '#config/aws/problems.ts';
+import type { SetNode } from '#config/nodes.ts';
+import { parseConfig } from '#config/parse.ts';
+import { findSharedMoment } from '#config/sections/standbys.ts';
+import { countConcurrentDumps } from '#config/sets/concurrent-dumps.ts';
 
 const SECRET = { secretsManager: 'arn:aws:secretsmanager:eu-central-1:111111111111:secret:standby-AbCdEf' };
 const IN_FARGATE = {

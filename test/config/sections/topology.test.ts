@@ -1,8 +1,8 @@
 import { describe, expect, test } from '@jest/globals';
-import { getComponents, isSetNode } from '../../../src/config/order.ts';
-import { ConfigInvalid, parseConfig } from '../../../src/config/parse.ts';
-import { getTopologyWarnings } from '../../../src/config/sections/topology.ts';
-import { canton } from '../../../src/protocols/canton/canton.ts';
+import { getComponents, isSetNode } from '#config/order.ts';
+import { ConfigInvalid, parseConfig } from '#config/parse.ts';
+import { getTopologyWarnings } from '#config/sections/topology.ts';
+import { canton } from '#protocols/canton/canton.ts';
 
 function parsed(components: string, more = '') {
   const text = `network: acme

@@ -1,12 +1,12 @@
 import { expect, test } from '@jest/globals';
-import { getCaptureSources } from '../../../src/config/aws/capture-sources.ts';
-import { planDrillTasks } from '../../../src/config/aws/drill-tasks.ts';
-import { groupNodesIntoStacks } from '../../../src/config/aws/node-groups.ts';
-import { listRdsNodes } from '../../../src/config/aws/snapshots.ts';
-import { parseConfigForCdkDeploy } from '../../../src/config/for-deployment.ts';
-import { selectLedgerNodes } from '../../../src/config/sets/archives.ts';
-import { getOwnRetentions } from '../../../src/core/retention/node-settings.ts';
-import { requireNamedOrOnlyNode } from '../../../src/features/shared/config.ts';
+import { getCaptureSources } from '#config/aws/capture-sources.ts';
+import { planDrillTasks } from '#config/aws/drill-tasks.ts';
+import { groupNodesIntoStacks } from '#config/aws/node-groups.ts';
+import { listRdsNodes } from '#config/aws/snapshots.ts';
+import { parseConfigForCdkDeploy } from '#config/for-deployment.ts';
+import { selectLedgerNodes } from '#config/sets/archives.ts';
+import { getOwnRetentions } from '#core/retention/node-settings.ts';
+import { requireNamedOrOnlyNode } from '#features/shared/config.ts';
 
 const SECRET = 'arn:aws:secretsmanager:eu-central-1:111111111111:secret:login-AbCdEf';
 const VPC = { id: 'vpc-0a1b2c3d', subnets: ['subnet-0a1b2c3d'], securityGroups: ['sg-0a1b2c3d'] };

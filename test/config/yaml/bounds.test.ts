@@ -1,5 +1,5 @@
 import { expect, test } from '@jest/globals';
-import { parseConfig } from '../../../src/config/parse.ts';
+import { parseConfig } from '#config/parse.ts';
 
 const NODE = '{ name: p-1, protocol: canton, components: { participant: { rds: a } } }';
 const config = ({ network = 'acme', nodes = `[${NODE}]`, more = '' }) =>

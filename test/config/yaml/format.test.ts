@@ -1,7 +1,7 @@
 import { expect, test } from '@jest/globals';
 import * as fc from 'fast-check';
-import { formatConfig } from '../../../src/config/yaml/format.ts';
-import { parseWithSourceMap } from '../../../src/config/yaml/source-map.ts';
+import { formatConfig } from '#config/yaml/format.ts';
+import { parseWithSourceMap } from '#config/yaml/source-map.ts';
 
 test('a written config is read with the same keys and values', async () => {
   const unit = fc.constantFrom('a', '<<', '\u00a0', '«', '’', '"', "'", ':', '-', '#', ' ', '\t', '\n', '\\');

@@ -1,6 +1,6 @@
 import { describe, expect, test } from '@jest/globals';
-import { ConfigInvalid, parseConfig } from '../../../src/config/parse.ts';
-import { decodeText } from '../../../src/core/text/decode-text.ts';
+import { ConfigInvalid, parseConfig } from '#config/parse.ts';
+import { decodeText } from '#core/text/decode-text.ts';
 
 const text = `# Das Netz – für uns
 network: acme

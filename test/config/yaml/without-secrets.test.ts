@@ -1,10 +1,10 @@
 import { expect, test } from '@jest/globals';
 import { parse } from 'yaml';
-import { removeSecretsForStack } from '../../../src/config/aws/for-stack.ts';
-import { buildJsonSchema } from '../../../src/config/json-schema.ts';
-import { parseConfig } from '../../../src/config/parse.ts';
-import { findPlaceholders } from '../../../src/config/placeholders.ts';
-import { removeSecrets } from '../../../src/config/yaml/without-secrets.ts';
+import { removeSecretsForStack } from '#config/aws/for-stack.ts';
+import { buildJsonSchema } from '#config/json-schema.ts';
+import { parseConfig } from '#config/parse.ts';
+import { findPlaceholders } from '#config/placeholders.ts';
+import { removeSecrets } from '#config/yaml/without-secrets.ts';
 
 const createConfig = (via: string, more = '') => `network: acme # the password is hunter2
 vault: { s3: { bucket: backups, account: '012345678901' } }

@@ -1,6 +1,6 @@
 import { describe, expect, test } from '@jest/globals';
-import { parseWithSourceMap } from '../../../src/config/yaml/source-map.ts';
-import { MAX_CONFIG_DEPTH, MAX_CONFIG_VALUES } from '../../../src/core/parsing/input-limits.ts';
+import { parseWithSourceMap } from '#config/yaml/source-map.ts';
+import { MAX_CONFIG_DEPTH, MAX_CONFIG_VALUES } from '#core/parsing/input-limits.ts';
 
 const parse = (text: string) => parseWithSourceMap('ledgerhold.yaml', text);
 const nest = (depth: number, inner = '1') => `${'['.repeat(depth)}${inner}${']'.repeat(depth)}`;

@@ -7,8 +7,7 @@ import * as s3api from '@aws-sdk/client-s3';
 import * as secretsmanager from '@aws-sdk/client-secrets-manager';
 import * as stepfunctions from '@aws-sdk/client-sfn';
 import { describe, expect, test } from '@jest/globals';
-import { renderAlarmsPage } from '../../../scripts/document-alarms.ts';
-import { COMMANDS } from '../../../src/cli/commands.ts';
+import { COMMANDS } from '#cli/commands.ts';
 import {
   ALARMS,
   type AlarmName,
@@ -16,7 +15,8 @@ import {
   countNodeAlarms,
   getCloudWatchAlarmRule,
   getRunbookPath,
-} from '../../../src/core/alarms/alarms.ts';
+} from '#core/alarms/alarms.ts';
+import { renderAlarmsPage } from '#scripts/document-alarms.ts';
 
 const root = join(import.meta.dirname, '../../..');
 const names = Object.keys(ALARMS) as AlarmName[];

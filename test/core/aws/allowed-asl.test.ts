@@ -1,5 +1,5 @@
 import { describe, expect, test } from '@jest/globals';
-import { parseAllowedMachine } from '../../../src/core/aws/allowed-asl.ts';
+import { parseAllowedMachine } from '#core/aws/allowed-asl.ts';
 import { loadBuiltWorkflow } from '../../support/workflows.ts';
 
 /** The states that the faults below are put into. */

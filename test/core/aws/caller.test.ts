@@ -1,5 +1,5 @@
 import { expect, test } from '@jest/globals';
-import { countPeople, formatAwsCaller } from '../../../src/core/aws/caller.ts';
+import { countPeople, formatAwsCaller } from '#core/aws/caller.ts';
 
 const session = (role: string, name: string, localUser = 'root') =>
   formatAwsCaller(`arn:aws:sts::111111111111:assumed-role/${role}/${name}`, localUser);

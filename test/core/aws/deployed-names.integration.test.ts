@@ -1,6 +1,6 @@
 import { describe, expect, test } from '@jest/globals';
 import * as fc from 'fast-check';
-import { ALARMS } from '../../../src/core/alarms/alarms.ts';
+import { ALARMS } from '#core/alarms/alarms.ts';
 import {
   buildSnapshotCopyId,
   buildSnapshotId,
@@ -20,9 +20,9 @@ import {
   getSnapshotPrefix,
   getSnapshotSharingRoleName,
   getStackName,
-} from '../../../src/core/aws/deployed-names.ts';
-import { ComponentName, Fence, NetworkName, NodeName, Slot } from '../../../src/core/names.ts';
-import { sha256 } from '../../../src/io/crypto/digest.ts';
+} from '#core/aws/deployed-names.ts';
+import { ComponentName, Fence, NetworkName, NodeName, Slot } from '#core/names.ts';
+import { sha256 } from '#io/crypto/digest.ts';
 
 /** Of few words, those that names of ours are made of among them: so each is soon the beginning of another. */
 const words = ['a', '1', '2', 'second', 'backup', 'chain', 'group2', 'vault'];

@@ -1,9 +1,9 @@
 import { describe, expect, test } from '@jest/globals';
-import { getRegionPartition, KEY_ARN, parseArnPartition } from '../../../src/core/aws/partitions.ts';
-import { validateSubmittedBucket } from '../../../src/core/members/bucket-names.ts';
-import { buildMemberBucketPolicy, buildMemberKeyPolicy } from '../../../src/core/members/policy.ts';
-import { buildMemberCloudFormation } from '../../../src/core/members/template.ts';
-import { NetworkName } from '../../../src/core/names.ts';
+import { getRegionPartition, KEY_ARN, parseArnPartition } from '#core/aws/partitions.ts';
+import { validateSubmittedBucket } from '#core/members/bucket-names.ts';
+import { buildMemberBucketPolicy, buildMemberKeyPolicy } from '#core/members/policy.ts';
+import { buildMemberCloudFormation } from '#core/members/template.ts';
+import { NetworkName } from '#core/names.ts';
 
 /** `regionRegex` of each partition in the AWS SDK, by an example. */
 test.each([

@@ -1,6 +1,6 @@
 import { randomBytes } from 'node:crypto';
 import { expect, test } from '@jest/globals';
-import { toPublicGenesis } from '../../../src/core/chain/public-genesis.ts';
+import { toPublicGenesis } from '#core/chain/public-genesis.ts';
 
 test('a genesis loses its private keys and notes, and keeps the state of its accounts', () => {
   const key = randomBytes(32).toString('hex');

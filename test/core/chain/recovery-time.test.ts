@@ -1,7 +1,7 @@
 import { expect, test } from '@jest/globals';
-import { estimateRecoveryTime, isRecoverySlow } from '../../../src/core/chain/recovery-time.ts';
-import type { StoredState } from '../../../src/core/chain/stored-state.ts';
-import { toInstant } from '../../../src/core/names.ts';
+import { estimateRecoveryTime, isRecoverySlow } from '#core/chain/recovery-time.ts';
+import type { StoredState } from '#core/chain/stored-state.ts';
+import { toInstant } from '#core/names.ts';
 
 const endedAt = toInstant(new Date(0));
 const buildTest = (name: string) => ({

@@ -1,5 +1,5 @@
 import { expect, test } from '@jest/globals';
-import { findAlarmDeadline } from '../../../src/core/checks/deadline.ts';
+import { findAlarmDeadline } from '#core/checks/deadline.ts';
 
 const HOUR = 3_600_000;
 

@@ -9,7 +9,7 @@ import {
   renderRemedy,
   type Setup,
   setting,
-} from '../../../src/core/checks/remedy.ts';
+} from '#core/checks/remedy.ts';
 
 const node = 'bank';
 const REMEDY = advise`Set ${setting('restore.storeState', 'true')}.${DEPLOY} Then run \`ledgerhold backup --node ${node}\`.`;

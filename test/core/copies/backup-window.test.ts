@@ -1,5 +1,5 @@
 import { expect, test } from '@jest/globals';
-import { findBackupWindowEnd } from '../../../src/core/copies/backup-window.ts';
+import { findBackupWindowEnd } from '#core/copies/backup-window.ts';
 
 test.each([
   ['03:00-03:30', '01T02:29', undefined],

@@ -1,9 +1,9 @@
 import { expect, test } from '@jest/globals';
-import { explainWhyNotCopyable } from '../../../src/core/copies/copies.ts';
-import type { StoredCopy } from '../../../src/core/copies/copy-retention.ts';
-import { countMaxSets } from '../../../src/core/retention/retention-estimate.ts';
-import type { RetentionPolicy } from '../../../src/core/sets/retention-policy.ts';
-import { createCalendar } from '../../../src/core/time/calendar.ts';
+import { explainWhyNotCopyable } from '#core/copies/copies.ts';
+import type { StoredCopy } from '#core/copies/copy-retention.ts';
+import { countMaxSets } from '#core/retention/retention-estimate.ts';
+import type { RetentionPolicy } from '#core/sets/retention-policy.ts';
+import { createCalendar } from '#core/time/calendar.ts';
 import { selectExpiredCopies } from '../../support/decision/policy.ts';
 
 const atHour = (hour: number) => new Date(Date.UTC(2026, 0, 5, hour));

@@ -1,7 +1,7 @@
 import { expect, test } from '@jest/globals';
-import { parseAllowedMachine } from '../../../src/core/aws/allowed-asl.ts';
-import { type ChainLoad, estimateChainCosts, listChainRunStates } from '../../../src/core/cost/chain-cost.ts';
-import { getRegionPrices } from '../../../src/core/cost/prices.ts';
+import { parseAllowedMachine } from '#core/aws/allowed-asl.ts';
+import { type ChainLoad, estimateChainCosts, listChainRunStates } from '#core/cost/chain-cost.ts';
+import { getRegionPrices } from '#core/cost/prices.ts';
 import { loadBuiltWorkflow } from '../../support/workflows.ts';
 
 const definition = parseAllowedMachine(loadBuiltWorkflow('chain'));

@@ -1,17 +1,17 @@
 import { describe, expect, test } from '@jest/globals';
-import { run as deliverMember } from '../../../lambdas/deliver-member/run.ts';
-import { run as listMembers } from '../../../lambdas/list-members/run.ts';
 import {
   countDeliveryReceipts,
   countDeliveryTransitions,
   countDeliveryVaultRequests,
   type DeliveryVolume,
   POLL_REQUESTS,
-} from '../../../src/core/cost/member-calls.ts';
-import { estimateMemberCost, type MemberLoad } from '../../../src/core/cost/member-cost.ts';
-import { getRegionPrices } from '../../../src/core/cost/prices.ts';
-import { MemberId } from '../../../src/core/members/members.ts';
-import type { Vault } from '../../../src/core/vault.ts';
+} from '#core/cost/member-calls.ts';
+import { estimateMemberCost, type MemberLoad } from '#core/cost/member-cost.ts';
+import { getRegionPrices } from '#core/cost/prices.ts';
+import { MemberId } from '#core/members/members.ts';
+import type { Vault } from '#core/vault.ts';
+import { run as deliverMember } from '#lambdas/deliver-member/run.ts';
+import { run as listMembers } from '#lambdas/list-members/run.ts';
 import { createDeliveryFixture } from '../../support/members/delivery-fixture.ts';
 import { sharedToySigner } from '../../support/members/toy-deliveries.ts';
 import { loadBuiltWorkflow } from '../../support/workflows.ts';

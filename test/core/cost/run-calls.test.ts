@@ -1,11 +1,7 @@
 import { describe, expect, test } from '@jest/globals';
-import type { AllowedMachine } from '../../../src/core/aws/allowed-asl.ts';
-import { countPolls } from '../../../src/core/cost/cost.ts';
-import {
-  listStatesEnteredByBackup,
-  type RunScenario,
-  simulateEnteredStates,
-} from '../../../src/core/cost/run-calls.ts';
+import type { AllowedMachine } from '#core/aws/allowed-asl.ts';
+import { countPolls } from '#core/cost/cost.ts';
+import { listStatesEnteredByBackup, type RunScenario, simulateEnteredStates } from '#core/cost/run-calls.ts';
 import { loadBuiltWorkflow } from '../../support/workflows.ts';
 
 const backup = loadBuiltWorkflow('backup');

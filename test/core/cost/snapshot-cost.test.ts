@@ -1,6 +1,6 @@
 import { expect, test } from '@jest/globals';
-import { getRegionPrices } from '../../../src/core/cost/prices.ts';
-import { estimateSnapshotCopyCosts, estimateSnapshotCosts } from '../../../src/core/cost/snapshot-cost.ts';
+import { getRegionPrices } from '#core/cost/prices.ts';
+import { estimateSnapshotCopyCosts, estimateSnapshotCosts } from '#core/cost/snapshot-cost.ts';
 
 const { prices } = getRegionPrices('eu-central-1', {
   rdsSnapshotPerGibibyteMonth: 0.1,

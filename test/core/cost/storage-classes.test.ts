@@ -1,7 +1,7 @@
 import { expect, test } from '@jest/globals';
-import { estimateColdStorageCosts, estimateMovedSets } from '../../../src/core/cost/cold-storage-cost.ts';
-import { getRegionPrices } from '../../../src/core/cost/prices.ts';
-import { estimateRetrievalCost } from '../../../src/core/cost/retrieval-cost.ts';
+import { estimateColdStorageCosts, estimateMovedSets } from '#core/cost/cold-storage-cost.ts';
+import { getRegionPrices } from '#core/cost/prices.ts';
+import { estimateRetrievalCost } from '#core/cost/retrieval-cost.ts';
 
 const DAILY = { kind: 'sets', everySeconds: 86_400, bytesPerDay: 100e9 } as const;
 const STORED = { bytes: { GLACIER_IR: 280e9 }, readableBytes: 280e9 };

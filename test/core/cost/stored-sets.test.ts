@@ -1,6 +1,6 @@
 import { expect, test } from '@jest/globals';
-import { countStoredSets, HIDDEN_VERSION_DAYS } from '../../../src/core/cost/stored-sets.ts';
-import type { RetentionPolicy } from '../../../src/core/sets/retention-policy.ts';
+import { countStoredSets, HIDDEN_VERSION_DAYS } from '#core/cost/stored-sets.ts';
+import type { RetentionPolicy } from '#core/sets/retention-policy.ts';
 import { decideRetention, type RetainableSet } from '../../support/decision/policy.ts';
 
 const HOUR = 3600;

@@ -1,7 +1,7 @@
 import { expect, test } from '@jest/globals';
-import { assessBackup, hasOpenLoss, type Observations } from '../../../src/core/decision/condition.ts';
-import { type Damage, type Evidence, NO_EVIDENCE } from '../../../src/core/evidence/record.ts';
-import type { Manifest } from '../../../src/core/sets/manifest.ts';
+import { assessBackup, hasOpenLoss, type Observations } from '#core/decision/condition.ts';
+import { type Damage, type Evidence, NO_EVIDENCE } from '#core/evidence/record.ts';
+import type { Manifest } from '#core/sets/manifest.ts';
 
 const components = ['app', 'db'].map((component) => ({ component, artifacts: [{ key: `${component}.bin`, size: 5 }] }));
 const manifest = { seq: 1, facts: {}, components } as unknown as Manifest;

@@ -1,5 +1,5 @@
 import { expect, test } from '@jest/globals';
-import { describeKeepReason, type KeepReason } from '../../../src/core/decision/keep-reasons.ts';
+import { describeKeepReason, type KeepReason } from '#core/decision/keep-reasons.ts';
 
 // Tombstones and the JSON of `prune`, `plan` and `list` have these texts.
 test.each<[KeepReason, string]>([

@@ -1,9 +1,9 @@
 import { expect, test } from '@jest/globals';
-import { listAwaited, mayAwaitCopy } from '../../../src/core/decision/awaited.ts';
-import { compareWithEarlier, listLongTerm } from '../../../src/core/decision/long-term.ts';
-import { findWantedCopies } from '../../../src/core/decision/losses.ts';
-import { pickLongTermPolicy } from '../../../src/core/decision/settings.ts';
-import type { RetentionPolicy } from '../../../src/core/sets/retention-policy.ts';
+import { listAwaited, mayAwaitCopy } from '#core/decision/awaited.ts';
+import { compareWithEarlier, listLongTerm } from '#core/decision/long-term.ts';
+import { findWantedCopies } from '#core/decision/losses.ts';
+import { pickLongTermPolicy } from '#core/decision/settings.ts';
+import type { RetentionPolicy } from '#core/sets/retention-policy.ts';
 import {
   DAMAGED,
   decide,

@@ -1,5 +1,5 @@
 import { expect, test } from '@jest/globals';
-import { findTimeForHolds } from '../../../src/core/decision/clock.ts';
+import { findTimeForHolds } from '#core/decision/clock.ts';
 import {
   decide,
   keptFor,

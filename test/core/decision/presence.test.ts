@@ -1,12 +1,12 @@
 import { expect, test } from '@jest/globals';
-import { findWantedCopies, wasEmptied } from '../../../src/core/decision/losses.ts';
+import { findWantedCopies, wasEmptied } from '#core/decision/losses.ts';
 import {
   type CopyFacts,
   decidePresence,
   type FilesLeft,
   findFilesLeft,
   type PresenceFacts,
-} from '../../../src/core/decision/presence.ts';
+} from '#core/decision/presence.ts';
 import { PINNED, type Sample, type Terms, toFacts, toTime, UNORDERED } from '../../support/decision/facts.ts';
 
 const ask = (facts: PresenceFacts): string => Object.values(decidePresence(facts)).join(': ');

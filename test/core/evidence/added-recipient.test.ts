@@ -1,11 +1,11 @@
 import { expect, test } from '@jest/globals';
-import { judgeKey } from '../../../src/core/checks/confirmations.ts';
-import { addResults } from '../../../src/core/evidence/add-results.ts';
-import { canKeyOpen } from '../../../src/core/evidence/queries.ts';
-import { type Evidence, NO_EVIDENCE } from '../../../src/core/evidence/record.ts';
-import { toInstant } from '../../../src/core/names.ts';
-import type { Manifest } from '../../../src/core/sets/manifest.ts';
-import { buildRecipientsChangeFact } from '../../../src/core/sets/recipients.ts';
+import { judgeKey } from '#core/checks/confirmations.ts';
+import { addResults } from '#core/evidence/add-results.ts';
+import { canKeyOpen } from '#core/evidence/queries.ts';
+import { type Evidence, NO_EVIDENCE } from '#core/evidence/record.ts';
+import { toInstant } from '#core/names.ts';
+import type { Manifest } from '#core/sets/manifest.ts';
+import { buildRecipientsChangeFact } from '#core/sets/recipients.ts';
 
 const now = new Date(0);
 const toManifest = (seq: number, recipients: string) =>

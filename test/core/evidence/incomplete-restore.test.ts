@@ -1,7 +1,7 @@
 import { expect, test } from '@jest/globals';
-import { toRestoreResults } from '../../../src/core/evidence/drill-results.ts';
-import type { DrillRecord } from '../../../src/core/sets/drill.ts';
-import { DumpDamaged, RestoreIncomplete } from '../../../src/io/postgres/errors.ts';
+import { toRestoreResults } from '#core/evidence/drill-results.ts';
+import type { DrillRecord } from '#core/sets/drill.ts';
+import { DumpDamaged, RestoreIncomplete } from '#io/postgres/errors.ts';
 
 test.each([
   [new RestoreIncomplete('FK CONSTRAINT public.box box_fkey'), 0],

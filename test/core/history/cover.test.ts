@@ -1,10 +1,10 @@
 import { expect, test } from '@jest/globals';
 import * as fc from 'fast-check';
-import { chooseHistoryCover, listOnlyCopies } from '../../../src/core/history/cover.ts';
-import type { HistoryBackup } from '../../../src/core/history/facts.ts';
-import { assessHistory } from '../../../src/core/history/gaps.ts';
-import { buildHistory } from '../../../src/core/history/stretches.ts';
-import type { Manifest } from '../../../src/core/sets/manifest.ts';
+import { chooseHistoryCover, listOnlyCopies } from '#core/history/cover.ts';
+import type { HistoryBackup } from '#core/history/facts.ts';
+import { assessHistory } from '#core/history/gaps.ts';
+import { buildHistory } from '#core/history/stretches.ts';
+import type { Manifest } from '#core/sets/manifest.ts';
 
 const HOUR_MS = 3_600_000;
 

@@ -1,12 +1,12 @@
-import { buildSnapshotId } from '../../../src/core/aws/deployed-names.ts';
-import type { Manifest } from '../../../src/core/sets/manifest.ts';
-import type { ManagedSnapshot } from '../../../src/core/snapshots/janitor.ts';
-import { VaultUnavailable } from '../../../src/core/vault.ts';
-import { sha256 } from '../../../src/io/crypto/digest.ts';
-import { readManifest } from '../../../src/vault/logs/manifests.ts';
-import { readBackNode } from '../../../src/vault/read-back/read-back.ts';
-import type { RetentionRequest } from '../../../src/vault/retention/retain.ts';
-import { findMissingRdsSnapshots } from '../../../src/vault/sets/status.ts';
+import { buildSnapshotId } from '#core/aws/deployed-names.ts';
+import type { Manifest } from '#core/sets/manifest.ts';
+import type { ManagedSnapshot } from '#core/snapshots/janitor.ts';
+import { VaultUnavailable } from '#core/vault.ts';
+import { sha256 } from '#io/crypto/digest.ts';
+import { readManifest } from '#vault/logs/manifests.ts';
+import { readBackNode } from '#vault/read-back/read-back.ts';
+import type { RetentionRequest } from '#vault/retention/retain.ts';
+import { findMissingRdsSnapshots } from '#vault/sets/status.ts';
 import { behavesLikeABackupKind, type Sabotage } from '../../conformance/behaves-like-a-backup-kind.ts';
 import { createNotedNode } from '../../support/sets/noted-node.ts';
 

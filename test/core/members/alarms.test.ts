@@ -1,5 +1,5 @@
 import { describe, expect, test } from '@jest/globals';
-import { evaluateMemberAlarms, type WatchedMember } from '../../../src/core/members/alarms.ts';
+import { evaluateMemberAlarms, type WatchedMember } from '#core/members/alarms.ts';
 
 const at = (hour: number) => `2026-11-01T${String(hour).padStart(2, '0')}:00:00.000Z`;
 const member = (more: Partial<WatchedMember> = {}): WatchedMember => ({

@@ -1,5 +1,5 @@
 import { expect, test } from '@jest/globals';
-import { DestinationRequest } from '../../../src/core/members/api.ts';
+import { DestinationRequest } from '#core/members/api.ts';
 
 test.each([
   ['eu-central-1', true],

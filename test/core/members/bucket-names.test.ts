@@ -1,5 +1,5 @@
 import { describe, expect, test } from '@jest/globals';
-import { validateSubmittedBucket } from '../../../src/core/members/bucket-names.ts';
+import { validateSubmittedBucket } from '#core/members/bucket-names.ts';
 
 const claim = { bucket: 'bank-a-ledger', region: 'eu-central-1', account: '111111111111' };
 const names = (more: Partial<typeof claim> & { kmsKey?: string }) =>

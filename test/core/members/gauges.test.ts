@@ -1,5 +1,5 @@
 import { describe, expect, test } from '@jest/globals';
-import { MAX_MEASURED_MEMBERS, type MeasuredMember, measureLaggingMembers } from '../../../src/core/members/gauges.ts';
+import { MAX_MEASURED_MEMBERS, type MeasuredMember, measureLaggingMembers } from '#core/members/gauges.ts';
 
 const now = new Date('2026-11-01T12:00:00Z');
 const ago = (minutes: number) => new Date(now.getTime() - minutes * 60_000).toISOString();

@@ -1,12 +1,7 @@
 import { describe, expect, test } from '@jest/globals';
-import { EMPTIED } from '../../../src/core/members/check-reports.ts';
-import {
-  applyMemberAction,
-  MANUAL_SUSPENSION_FAULT,
-  type Member,
-  type MemberAction,
-} from '../../../src/core/members/members.ts';
-import { Instant } from '../../../src/core/names.ts';
+import { EMPTIED } from '#core/members/check-reports.ts';
+import { applyMemberAction, MANUAL_SUSPENSION_FAULT, type Member, type MemberAction } from '#core/members/members.ts';
+import { Instant } from '#core/names.ts';
 
 const now = new Date('2026-11-01T00:00:00Z');
 const at = Instant.parse(now.toISOString());

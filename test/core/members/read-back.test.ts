@@ -1,8 +1,8 @@
 import { expect, test } from '@jest/globals';
-import { buildReadBackRows } from '../../../src/cli/render/members/members.ts';
-import { findNextReadBackPosition, getReadBackDayIndex, type ReadBack } from '../../../src/core/members/read-back.ts';
-import { Sha256 } from '../../../src/core/names.ts';
-import { DAY_MS } from '../../../src/core/time/day.ts';
+import { buildReadBackRows } from '#cli/render/members/members.ts';
+import { findNextReadBackPosition, getReadBackDayIndex, type ReadBack } from '#core/members/read-back.ts';
+import { Sha256 } from '#core/names.ts';
+import { DAY_MS } from '#core/time/day.ts';
 
 test.each([
   ['00000000', 0],

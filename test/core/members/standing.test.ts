@@ -1,8 +1,8 @@
 import { expect, test } from '@jest/globals';
-import { MemberId } from '../../../src/core/members/members.ts';
-import type { MemberFacts } from '../../../src/core/members/phase.ts';
-import { judgeMember, type Viewpoint } from '../../../src/core/members/standing.ts';
-import { Instant } from '../../../src/core/names.ts';
+import { MemberId } from '#core/members/members.ts';
+import type { MemberFacts } from '#core/members/phase.ts';
+import { judgeMember, type Viewpoint } from '#core/members/standing.ts';
+import { Instant } from '#core/names.ts';
 
 const toTime = (time: string) => Instant.parse(`2026-11-01T${time}:00.000Z`);
 const fault = (name: string) => ({ name, message: 'it is so', remedy: 'Mend it.' });

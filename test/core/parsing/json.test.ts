@@ -1,6 +1,6 @@
 import { expect, test } from '@jest/globals';
-import { MAX_JSON_DEPTH } from '../../../src/core/parsing/input-limits.ts';
-import { describeJsonError, parseJsonText, tryParseJson } from '../../../src/core/parsing/json.ts';
+import { MAX_JSON_DEPTH } from '#core/parsing/input-limits.ts';
+import { describeJsonError, parseJsonText, tryParseJson } from '#core/parsing/json.ts';
 
 const nest = (depth: number) => `${'['.repeat(depth)}${']'.repeat(depth)}`;
 

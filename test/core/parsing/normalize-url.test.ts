@@ -1,5 +1,5 @@
 import { expect, test } from '@jest/globals';
-import { normalizeServerUrl } from '../../../src/core/parsing/normalize-url.ts';
+import { normalizeServerUrl } from '#core/parsing/normalize-url.ts';
 
 test('all spellings of a URL normalize to the same value, and different URLs do not', () => {
   const same = [

@@ -1,6 +1,6 @@
 import { expect, test } from '@jest/globals';
 import * as z from 'zod';
-import { parseKnownFields } from '../../../src/core/parsing/unknown-fields.ts';
+import { parseKnownFields } from '#core/parsing/unknown-fields.ts';
 
 const Short = z.strictObject({ a: z.int() });
 const Document = z.strictObject({ items: z.array(z.union([Short, Short.extend({ b: z.int() })])) });

@@ -1,9 +1,9 @@
 import { expect, test } from '@jest/globals';
-import { toBudgetSetting } from '../../../src/core/read-back/advice.ts';
-import { findSufficientBudget, type ReadLimits } from '../../../src/core/read-back/estimate.ts';
-import { forecastBackups } from '../../../src/core/read-back/forecast.ts';
-import type { RetentionPolicy } from '../../../src/core/sets/retention-policy.ts';
-import { Bytes } from '../../../src/protocols/schema/values.ts';
+import { toBudgetSetting } from '#core/read-back/advice.ts';
+import { findSufficientBudget, type ReadLimits } from '#core/read-back/estimate.ts';
+import { forecastBackups } from '#core/read-back/forecast.ts';
+import type { RetentionPolicy } from '#core/sets/retention-policy.ts';
+import { Bytes } from '#protocols/schema/values.ts';
 
 const NOW = new Date('2027-01-01T01:00:00Z');
 const SHORT = { keepLast: 6, daily: 7, weekly: 4 };

@@ -1,6 +1,6 @@
 import { expect, test } from '@jest/globals';
-import { createReadQueue, type DueRead, NO_TURNS } from '../../../src/core/read-back/queue.ts';
-import { DAY_MS } from '../../../src/core/time/day.ts';
+import { createReadQueue, type DueRead, NO_TURNS } from '#core/read-back/queue.ts';
+import { DAY_MS } from '#core/time/day.ts';
 
 const NOW = new Date('2027-01-01T00:00:00Z');
 const inDays = (days: number): number => NOW.getTime() + days * DAY_MS;

@@ -1,5 +1,5 @@
 import { expect, test } from '@jest/globals';
-import { judgeStandby, listUnusedStandbys, type ReplayState } from '../../../src/core/replication/dump-standby.ts';
+import { judgeStandby, listUnusedStandbys, type ReplayState } from '#core/replication/dump-standby.ts';
 
 const barrier = { systemId: '7', timeline: 2, lsn: 100n };
 const primary = { ...barrier, lsn: 120n };

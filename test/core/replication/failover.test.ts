@@ -4,9 +4,9 @@ import {
   type PostFailoverComponent,
   type StandbyState,
   sortSourcesFirst,
-} from '../../../src/core/replication/failover.ts';
-import type { Counter } from '../../../src/core/sets/positions.ts';
-import { canton } from '../../../src/protocols/canton/canton.ts';
+} from '#core/replication/failover.ts';
+import type { Counter } from '#core/sets/positions.ts';
+import { canton } from '#protocols/canton/canton.ts';
 
 const STANDBY: StandbyState = {
   server: 'b',

@@ -5,8 +5,8 @@ import {
   type Mode,
   type Primary,
   type Replicated,
-} from '../../../src/core/replication/posture.ts';
-import { canton } from '../../../src/protocols/canton/canton.ts';
+} from '#core/replication/posture.ts';
+import { canton } from '#protocols/canton/canton.ts';
 
 const site = (name: string, isSynchronous = false) => ({ name, isSynchronous });
 const primary = (given: Partial<Primary>): Primary => ({

@@ -1,7 +1,7 @@
 import { expect, test } from '@jest/globals';
-import { listReplicationConcerns, type Mode } from '../../../src/core/replication/posture.ts';
-import { detectRdsReplication } from '../../../src/core/replication/rds-replication.ts';
-import { canton } from '../../../src/protocols/canton/canton.ts';
+import { listReplicationConcerns, type Mode } from '#core/replication/posture.ts';
+import { detectRdsReplication } from '#core/replication/rds-replication.ts';
+import { canton } from '#protocols/canton/canton.ts';
 
 const SINGLE = { engine: 'postgres', multiAz: false, replicas: [] };
 const REPLICA = { ...SINGLE, replicas: ['db-2'] };

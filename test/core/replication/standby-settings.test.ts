@@ -1,5 +1,5 @@
 import { expect, test } from '@jest/globals';
-import { listStandbyRisks, type StandbySettings } from '../../../src/core/replication/standby-settings.ts';
+import { listStandbyRisks, type StandbySettings } from '#core/replication/standby-settings.ts';
 
 const DEFAULTS = { isStreaming: true, hasFeedback: false, maxDelayMs: 30_000, applyDelayMs: 0, isReplayAwaited: false };
 

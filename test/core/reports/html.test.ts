@@ -1,7 +1,7 @@
 import { expect, test } from '@jest/globals';
-import { toInstant } from '../../../src/core/names.ts';
-import { formatReportHtml } from '../../../src/core/reports/html.ts';
-import { buildControl, buildRow, type Control, type ControlResult } from '../../../src/core/reports/report.ts';
+import { toInstant } from '#core/names.ts';
+import { formatReportHtml } from '#core/reports/html.ts';
+import { buildControl, buildRow, type Control, type ControlResult } from '#core/reports/report.ts';
 
 function createControl(id: Control['id'], ...results: ControlResult[]): Control {
   const rows = results.map((result, n) => buildRow(`node-${n}`, { result, basis: 'verified', text: `${id} ${n}` }));

@@ -1,6 +1,6 @@
 import { expect, test } from '@jest/globals';
-import { measureLoss } from '../../../src/core/reports/loss.ts';
-import { getLastCompletePeriod } from '../../../src/core/reports/period.ts';
+import { measureLoss } from '#core/reports/loss.ts';
+import { getLastCompletePeriod } from '#core/reports/period.ts';
 
 test.each([
   ['day', '2026-10-26T06:00Z', 'Europe/Zurich', '2026-10-24T22:00Z', '2026-10-25T23:00Z'],

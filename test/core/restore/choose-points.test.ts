@@ -1,10 +1,10 @@
 import { describe, expect, jest, test } from '@jest/globals';
 import * as fc from 'fast-check';
-import { chooseRestorePoints, type RestorableLog } from '../../../src/core/restore/choose-points.ts';
-import { listLiveTimelines } from '../../../src/core/restore/live-timeline.ts';
-import { compareSurvivor } from '../../../src/core/restore/survivors.ts';
-import { buildTimeline, type EarlierRestore } from '../../../src/core/restore/timeline.ts';
-import type { Counter, KnownReading } from '../../../src/core/sets/positions.ts';
+import { chooseRestorePoints, type RestorableLog } from '#core/restore/choose-points.ts';
+import { listLiveTimelines } from '#core/restore/live-timeline.ts';
+import { compareSurvivor } from '#core/restore/survivors.ts';
+import { buildTimeline, type EarlierRestore } from '#core/restore/timeline.ts';
+import type { Counter, KnownReading } from '#core/sets/positions.ts';
 
 const SOURCES: Readonly<Record<string, readonly string[]>> = {
   sequencer: [],

@@ -1,7 +1,7 @@
 import { expect, test } from '@jest/globals';
-import { chooseConsistentRestoreStates } from '../../../src/core/restore/choose-states.ts';
-import type { Part } from '../../../src/core/restore/fit.ts';
-import { canton } from '../../../src/protocols/canton/canton.ts';
+import { chooseConsistentRestoreStates } from '#core/restore/choose-states.ts';
+import type { Part } from '#core/restore/fit.ts';
+import { canton } from '#protocols/canton/canton.ts';
 import { generateLostNetwork, type LostNetwork } from '../../support/restore/lost-networks.ts';
 import { listSeeds } from '../../support/seeds.ts';
 

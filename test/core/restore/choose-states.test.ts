@@ -3,11 +3,11 @@ import {
   chooseConsistentRestoreStates,
   type Decided,
   listUnreadPartsNeededForDecision,
-} from '../../../src/core/restore/choose-states.ts';
-import type { Part, State } from '../../../src/core/restore/fit.ts';
-import type { EarlierRestore } from '../../../src/core/restore/timeline.ts';
-import type { Counter } from '../../../src/core/sets/positions.ts';
-import { canton } from '../../../src/protocols/canton/canton.ts';
+} from '#core/restore/choose-states.ts';
+import type { Part, State } from '#core/restore/fit.ts';
+import type { EarlierRestore } from '#core/restore/timeline.ts';
+import type { Counter } from '#core/sets/positions.ts';
+import { canton } from '#protocols/canton/canton.ts';
 
 const SECOND = 1_000_000;
 const SCOPE = 'sync::1220::34-0';

@@ -1,5 +1,5 @@
 import { expect, test } from '@jest/globals';
-import { groupCorrections, mergeChoices } from '../../../src/core/restore/corrections.ts';
+import { groupCorrections, mergeChoices } from '#core/restore/corrections.ts';
 
 test('a name and a secret need a new plan', () => {
   expect(groupCorrections(['name=old', 'bank/app:key=arn:a', 'secret=arn:key=b', 'option-group=c'])).toEqual({

@@ -3,9 +3,9 @@ import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'nod
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
-import { formatCompose } from '../../../src/core/restore/compose-call.ts';
-import type { NodeControl } from '../../../src/core/restore/deployments.ts';
-import { buildNodeControl } from '../../../src/core/restore/deployments.ts';
+import { formatCompose } from '#core/restore/compose-call.ts';
+import type { NodeControl } from '#core/restore/deployments.ts';
+import { buildNodeControl } from '#core/restore/deployments.ts';
 
 const control = (...args: Parameters<typeof buildNodeControl>) => buildNodeControl(...args) as NodeControl;
 

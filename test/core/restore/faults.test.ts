@@ -1,18 +1,18 @@
 import { expect, test } from '@jest/globals';
-import { judgeCopy, judgeRead } from '../../../src/core/checks/confirmations.ts';
-import { addResults } from '../../../src/core/evidence/add-results.ts';
-import { NO_EVIDENCE, type Result } from '../../../src/core/evidence/record.ts';
-import { getKindOfId } from '../../../src/core/kinds/kinds.ts';
-import { ComponentName, toInstant } from '../../../src/core/names.ts';
+import { judgeCopy, judgeRead } from '#core/checks/confirmations.ts';
+import { addResults } from '#core/evidence/add-results.ts';
+import { NO_EVIDENCE, type Result } from '#core/evidence/record.ts';
+import { getKindOfId } from '#core/kinds/kinds.ts';
+import { ComponentName, toInstant } from '#core/names.ts';
 import {
   type BackupFacts,
   listChainFaults,
   listFaults,
   listRecordedFaults,
   listUnchecked,
-} from '../../../src/core/restore/faults.ts';
-import { COLD } from '../../../src/core/verify/cold.ts';
-import { createNote, createUnknownFinding, createViolation } from '../../../src/core/verify/proof.ts';
+} from '#core/restore/faults.ts';
+import { COLD } from '#core/verify/cold.ts';
+import { createNote, createUnknownFinding, createViolation } from '#core/verify/proof.ts';
 
 const repository = 'pgbackrest:my_db:repo1';
 const toId = (label: string) => `${repository}/${label}`;

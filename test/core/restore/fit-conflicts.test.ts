@@ -1,6 +1,6 @@
 import { describe, expect, test } from '@jest/globals';
-import { buildReaderSourceLinks, type Part, type State } from '../../../src/core/restore/fit.ts';
-import type { Counter, Invariant, KnownReading } from '../../../src/core/sets/positions.ts';
+import { buildReaderSourceLinks, type Part, type State } from '#core/restore/fit.ts';
+import type { Counter, Invariant, KnownReading } from '#core/sets/positions.ts';
 
 const LAW: Invariant = {
   id: 'reader-behind',

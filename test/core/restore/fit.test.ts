@@ -1,7 +1,7 @@
 import { describe, expect, test } from '@jest/globals';
-import { buildReaderSourceLinks, type Part, type State } from '../../../src/core/restore/fit.ts';
-import type { Reading } from '../../../src/core/sets/positions.ts';
-import { canton } from '../../../src/protocols/canton/canton.ts';
+import { buildReaderSourceLinks, type Part, type State } from '#core/restore/fit.ts';
+import type { Reading } from '#core/sets/positions.ts';
+import { canton } from '#protocols/canton/canton.ts';
 
 const snapshot = (set: string, at: number): State => ({ choice: { kind: 'set', set }, at, until: at + 1 });
 

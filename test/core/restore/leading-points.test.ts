@@ -1,5 +1,5 @@
 import { expect, test } from '@jest/globals';
-import { choosePointsWithLeaders } from '../../../src/core/restore/leading-points.ts';
+import { choosePointsWithLeaders } from '#core/restore/leading-points.ts';
 
 /** Takes and returns seconds. */
 function choose(at: number | 'latest', ends: Record<'sequencer' | 'orderer', number>, isLone = true) {

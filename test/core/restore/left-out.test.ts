@@ -1,5 +1,5 @@
 import { expect, test } from '@jest/globals';
-import { isMissingRequiredObject } from '../../../src/core/restore/left-out.ts';
+import { isMissingRequiredObject } from '#core/restore/left-out.ts';
 
 test.each([
   ['INDEX public.once', true],

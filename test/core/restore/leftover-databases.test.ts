@@ -1,7 +1,7 @@
 import { describe, expect, test } from '@jest/globals';
-import { findLeftoverDatabases, findNodeInLeftoverName } from '../../../src/core/restore/leftover-databases.ts';
-import type { RestoreMark } from '../../../src/core/restore/state.ts';
-import { sha256 } from '../../../src/io/crypto/digest.ts';
+import { findLeftoverDatabases, findNodeInLeftoverName } from '#core/restore/leftover-databases.ts';
+import type { RestoreMark } from '#core/restore/state.ts';
+import { sha256 } from '#io/crypto/digest.ts';
 
 const at = '2026-11-21T08:00:00.000Z';
 const mark = (state: RestoreMark['state'], set = 'n-1/7') =>

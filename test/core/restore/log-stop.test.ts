@@ -1,6 +1,6 @@
 import { expect, test } from '@jest/globals';
-import { correctStop, describeUnreadLoss, findWrongStop, type LogStop } from '../../../src/core/restore/log-stop.ts';
-import type { ServerRecovery } from '../../../src/core/restore/server-steps.ts';
+import { correctStop, describeUnreadLoss, findWrongStop, type LogStop } from '#core/restore/log-stop.ts';
+import type { ServerRecovery } from '#core/restore/server-steps.ts';
 
 const plan = (stop: ServerRecovery['stop'], logEnd?: number) => ({
   recovery: { repo: 1, backup: 'F', stop },

@@ -1,7 +1,7 @@
 import { describe, expect, test } from '@jest/globals';
-import { chooseRestorePoints } from '../../../src/core/restore/choose-points.ts';
-import { expandLostComponents } from '../../../src/core/restore/points.ts';
-import { buildPgBackRestRestoreSteps } from '../../../src/core/restore/server-steps.ts';
+import { chooseRestorePoints } from '#core/restore/choose-points.ts';
+import { expandLostComponents } from '#core/restore/points.ts';
+import { buildPgBackRestRestoreSteps } from '#core/restore/server-steps.ts';
 import { createSeededRandom } from '../../support/seeded-random.ts';
 
 const PAIRS = [

@@ -1,7 +1,7 @@
 import { expect, test } from '@jest/globals';
-import type { ServerDatabase } from '../../../src/core/aws/probe.ts';
-import { listNeighbors } from '../../../src/core/restore/neighbors.ts';
-import { sha256 } from '../../../src/io/crypto/digest.ts';
+import type { ServerDatabase } from '#core/aws/probe.ts';
+import { listNeighbors } from '#core/restore/neighbors.ts';
+import { sha256 } from '#io/crypto/digest.ts';
 
 const OWNERS = { nodes: ['bank'], databases: ['app'], identities: ['PAR::backed-up'], initialDatabase: 'initial' };
 const OWN = { name: 'participant_1', isOwn: true, isDefault: false, identity: 'PAR::live' };

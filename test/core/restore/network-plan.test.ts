@@ -1,7 +1,7 @@
 import { expect, test } from '@jest/globals';
-import { listAffectedPartsReadersFirst } from '../../../src/core/restore/network-plan.ts';
-import { computeCatchUpProgress } from '../../../src/core/restore/waits.ts';
-import { canton } from '../../../src/protocols/canton/canton.ts';
+import { listAffectedPartsReadersFirst } from '#core/restore/network-plan.ts';
+import { computeCatchUpProgress } from '#core/restore/waits.ts';
+import { canton } from '#protocols/canton/canton.ts';
 
 const parts = ['sync/mediator', 'sync/sequencer', 'bank/app', 'bank/participant', 'shop/participant'].map((id) => {
   const [node = '', role = ''] = id.split('/');

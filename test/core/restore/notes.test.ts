@@ -1,14 +1,14 @@
 import { globSync, readdirSync, readFileSync } from 'node:fs';
 import { describe, expect, test } from '@jest/globals';
-import { readCheckpoint } from '../../../src/core/restore/checkpoint.ts';
-import * as databases from '../../../src/core/restore/notes/databases.ts';
-import type { Note } from '../../../src/core/restore/notes/define.ts';
-import * as ledgers from '../../../src/core/restore/notes/ledgers.ts';
-import * as loop from '../../../src/core/restore/notes/loop.ts';
-import { openNotes, type RunNotes } from '../../../src/core/restore/notes/notes.ts';
-import * as run from '../../../src/core/restore/notes/run.ts';
-import * as sequencers from '../../../src/core/restore/notes/sequencers.ts';
-import * as memory from '../../../src/core/restore/notes/step-memory.ts';
+import { readCheckpoint } from '#core/restore/checkpoint.ts';
+import * as databases from '#core/restore/notes/databases.ts';
+import type { Note } from '#core/restore/notes/define.ts';
+import * as ledgers from '#core/restore/notes/ledgers.ts';
+import * as loop from '#core/restore/notes/loop.ts';
+import { openNotes, type RunNotes } from '#core/restore/notes/notes.ts';
+import * as run from '#core/restore/notes/run.ts';
+import * as sequencers from '#core/restore/notes/sequencers.ts';
+import * as memory from '#core/restore/notes/step-memory.ts';
 
 interface Row {
   readonly note: unknown;

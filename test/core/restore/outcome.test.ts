@@ -1,10 +1,10 @@
 import { describe, expect, test } from '@jest/globals';
-import { toInstant } from '../../../src/core/names.ts';
-import { ANSWERED_DOUBT } from '../../../src/core/restore/notes/loop.ts';
-import { openNotes } from '../../../src/core/restore/notes/notes.ts';
-import { concludeRun, describeEnd, readRecoveryOutcome } from '../../../src/core/restore/outcome.ts';
-import type { StepOutcome } from '../../../src/core/restore/run-record.ts';
-import { DONE, type RecoveryStep } from '../../../src/core/restore/steps.ts';
+import { toInstant } from '#core/names.ts';
+import { ANSWERED_DOUBT } from '#core/restore/notes/loop.ts';
+import { openNotes } from '#core/restore/notes/notes.ts';
+import { concludeRun, describeEnd, readRecoveryOutcome } from '#core/restore/outcome.ts';
+import type { StepOutcome } from '#core/restore/run-record.ts';
+import { DONE, type RecoveryStep } from '#core/restore/steps.ts';
 
 const at = toInstant(new Date(0));
 const positions = { id: 'positions', title: 'none is ahead', remedy: '', read: async () => DONE };

@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto';
 import { describe, expect, test } from '@jest/globals';
 import * as fc from 'fast-check';
-import { Instant, Sha256 } from '../../../src/core/names.ts';
+import { Instant, Sha256 } from '#core/names.ts';
 import {
   buildRestoredInstanceName,
   buildRestorePlan,
@@ -11,10 +11,10 @@ import {
   type PlanInput,
   RestorePlan,
   VolumeShared,
-} from '../../../src/core/restore/plan.ts';
-import { Manifest } from '../../../src/core/sets/manifest.ts';
-import { Artifact } from '../../../src/core/sets/receipts.ts';
-import { splice } from '../../../src/protocols/splice/splice.ts';
+} from '#core/restore/plan.ts';
+import { Manifest } from '#core/sets/manifest.ts';
+import { Artifact } from '#core/sets/receipts.ts';
+import { splice } from '#protocols/splice/splice.ts';
 
 const digest = (bytes: Uint8Array) => Sha256.parse(createHash('sha256').update(bytes).digest('hex'));
 const ZERO = Sha256.parse('0'.repeat(64));

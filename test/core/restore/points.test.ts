@@ -1,12 +1,8 @@
 import { describe, expect, test } from '@jest/globals';
-import { chooseConsistentRestoreStates } from '../../../src/core/restore/choose-states.ts';
-import type { Part, State } from '../../../src/core/restore/fit.ts';
-import {
-  addPointInTimeStates,
-  assertClockMatchesRds,
-  assertClockSkewWithinMargin,
-} from '../../../src/core/restore/points.ts';
-import { canton } from '../../../src/protocols/canton/canton.ts';
+import { chooseConsistentRestoreStates } from '#core/restore/choose-states.ts';
+import type { Part, State } from '#core/restore/fit.ts';
+import { addPointInTimeStates, assertClockMatchesRds, assertClockSkewWithinMargin } from '#core/restore/points.ts';
+import { canton } from '#protocols/canton/canton.ts';
 import { createSeededRandom } from '../../support/seeded-random.ts';
 
 describe('choosing points in time to restore to', () => {

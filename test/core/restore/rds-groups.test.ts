@@ -1,5 +1,5 @@
 import { expect, test } from '@jest/globals';
-import { chooseGroups } from '../../../src/core/restore/rds-groups.ts';
+import { chooseGroups } from '#core/restore/rds-groups.ts';
 
 const createSettings = (age: string) => ({
   subnetGroup: `subnets-${age}`,

@@ -1,5 +1,5 @@
 import { expect, test } from '@jest/globals';
-import { type DatedVersion, findVersionAt, getGroupFamily } from '../../../src/core/restore/rds-versions.ts';
+import { type DatedVersion, findVersionAt, getGroupFamily } from '#core/restore/rds-versions.ts';
 
 const versions: DatedVersion[] = [
   { at: 1000, version: '15.7', source: 'backup' },

@@ -1,5 +1,5 @@
 import { expect, test } from '@jest/globals';
-import { describeRestoreEntry, listComponentRestores, RestoreEntry } from '../../../src/core/restore/restore-log.ts';
+import { describeRestoreEntry, listComponentRestores, RestoreEntry } from '#core/restore/restore-log.ts';
 
 const digest = (letter: string) => letter.repeat(64);
 const entry = (n: number, act: string, plan: string, databases?: object[]): RestoreEntry =>

@@ -1,11 +1,11 @@
 import { expect, test } from '@jest/globals';
-import { toInstant } from '../../../src/core/names.ts';
+import { toInstant } from '#core/names.ts';
 import {
   type ArchivingServer,
   continuesBackup,
   isFilledByRestore,
   precedesBackup,
-} from '../../../src/core/restore/server-lineage.ts';
+} from '#core/restore/server-lineage.ts';
 
 const HOUR = 3_600_000;
 const SEALED = Date.parse('2026-11-02T00:00:00Z');

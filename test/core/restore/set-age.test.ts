@@ -1,5 +1,5 @@
 import { expect, test } from '@jest/globals';
-import { classifySetAge, describeAgeAndLimit, getAgeWarning } from '../../../src/core/restore/set-age.ts';
+import { classifySetAge, describeAgeAndLimit, getAgeWarning } from '#core/restore/set-age.ts';
 
 const now = new Date('2026-12-01T00:00:00Z');
 const at = (days: number) => new Date(now.getTime() - days * 86_400_000).toISOString();

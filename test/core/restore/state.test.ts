@@ -4,7 +4,7 @@ import {
   type PlannedRestore,
   parseRestoreMark,
   type RestoreMark,
-} from '../../../src/core/restore/state.ts';
+} from '#core/restore/state.ts';
 
 const names = { database: 'db', beside: 'db_n-1', keptAs: 'db_before_n-1' };
 const made = { manifest: 'a'.repeat(64), artifact: 'b'.repeat(64) };

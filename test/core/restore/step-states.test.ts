@@ -1,6 +1,6 @@
 import { expect, test } from '@jest/globals';
-import { ANSWERED_DOUBT, COMMANDS_STATE, DUE_AGAIN } from '../../../src/core/restore/notes/loop.ts';
-import { openNotes } from '../../../src/core/restore/notes/notes.ts';
+import { ANSWERED_DOUBT, COMMANDS_STATE, DUE_AGAIN } from '#core/restore/notes/loop.ts';
+import { openNotes } from '#core/restore/notes/notes.ts';
 
 /** As 0.4.0 stores them. */
 const RELEASED = { 'ran start-a': 'yes', 'ran start-b': 'failed', 'redo stop-a': 'yes', 'confirmed down-a': '0123' };

@@ -1,5 +1,5 @@
 import { expect, test } from '@jest/globals';
-import { buildKubernetesVolumeRestoreCommands } from '../../../src/core/restore/volumes.ts';
+import { buildKubernetesVolumeRestoreCommands } from '#core/restore/volumes.ts';
 
 test('a Kubernetes restore deletes the old volume claim only after checking the new claim and the snapshot', () => {
   const volume = { namespace: 'canton', claim: 'pg-data', snapshot: 'snapshot-1', components: ['participant'] };

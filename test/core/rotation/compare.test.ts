@@ -1,6 +1,6 @@
 import { expect, test } from '@jest/globals';
-import { findKeyHolders, findKeysMissingFromSet } from '../../../src/core/rotation/compare.ts';
-import { buildKeyNotes, listSetKmsKeys } from '../../../src/core/rotation/node-keys.ts';
+import { findKeyHolders, findKeysMissingFromSet } from '#core/rotation/compare.ts';
+import { buildKeyNotes, listSetKmsKeys } from '#core/rotation/node-keys.ts';
 
 const keys = (...names: string[]) => ({ keys: names, kmsKeys: [] });
 

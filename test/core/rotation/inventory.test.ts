@@ -6,7 +6,7 @@ import {
   describeForgottenKeyChanges,
   findChanges,
   getBackupInventory,
-} from '../../../src/core/rotation/inventory.ts';
+} from '#core/rotation/inventory.ts';
 
 const store = (inventory: CantonInventory) =>
   getBackupInventory(

@@ -5,7 +5,7 @@ import {
   isLasting,
   toUnreadCommitments,
   updateMismatches,
-} from '../../../src/core/sets/commitments.ts';
+} from '#core/sets/commitments.ts';
 
 const HOUR = 3_600_000;
 const at = (hours: number) => new Date(hours * HOUR);

@@ -1,5 +1,5 @@
 import { expect, test } from '@jest/globals';
-import { describeDecidingStep } from '../../../src/core/sets/drill.ts';
+import { describeDecidingStep } from '#core/sets/drill.ts';
 
 const step = { name: 'check the head', milliseconds: 1, outcome: 'failed' } as const;
 

@@ -4,7 +4,7 @@ import {
   findConnectionShortage,
   isLimitedByConnection,
   listUnusedDumpJobs,
-} from '../../../src/core/sets/dump-jobs.ts';
+} from '#core/sets/dump-jobs.ts';
 
 test.each([
   [600, 1000, true],

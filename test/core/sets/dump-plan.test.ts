@@ -7,7 +7,7 @@ import {
   getDumpPlan,
   planNextDump,
   toPlanNotes,
-} from '../../../src/core/sets/dump-plan.ts';
+} from '#core/sets/dump-plan.ts';
 
 test.each([
   ['one slow connection', 8, { bytes: 400e6, seconds: 200, waitedSeconds: 195 }],

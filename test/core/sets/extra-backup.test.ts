@@ -1,12 +1,12 @@
 import { expect, test } from '@jest/globals';
-import { ComponentName, toInstant } from '../../../src/core/names.ts';
+import { ComponentName, toInstant } from '#core/names.ts';
 import {
   type BackupAttempts,
   type BackupNeed,
   chooseBackupNeed,
   listBackupNeeds,
   type NewestBackup,
-} from '../../../src/core/sets/extra-backup.ts';
+} from '#core/sets/extra-backup.ts';
 
 const minute = (n: number) => new Date(Date.parse('2026-11-02T08:00:00Z') + n * 60_000);
 

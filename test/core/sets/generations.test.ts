@@ -1,11 +1,11 @@
 import { expect, test } from '@jest/globals';
-import { toInstant } from '../../../src/core/names.ts';
-import { listGenerations } from '../../../src/core/sets/generations.ts';
-import { findStandstill } from '../../../src/core/sets/ledger-time.ts';
-import { findUncomparedMembersOfRestoredSources } from '../../../src/core/sets/outside-members.ts';
-import type { Counter, KnownReading } from '../../../src/core/sets/positions.ts';
-import { listDropsAcrossGenerations } from '../../../src/core/sets/rollback.ts';
-import { canton } from '../../../src/protocols/canton/canton.ts';
+import { toInstant } from '#core/names.ts';
+import { listGenerations } from '#core/sets/generations.ts';
+import { findStandstill } from '#core/sets/ledger-time.ts';
+import { findUncomparedMembersOfRestoredSources } from '#core/sets/outside-members.ts';
+import type { Counter, KnownReading } from '#core/sets/positions.ts';
+import { listDropsAcrossGenerations } from '#core/sets/rollback.ts';
+import { canton } from '#protocols/canton/canton.ts';
 
 const NOW = new Date('2026-12-30T12:00:00Z');
 const OLD = 'net::1220::35-9';

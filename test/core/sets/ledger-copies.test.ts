@@ -1,5 +1,5 @@
 import { expect, test } from '@jest/globals';
-import { parseCopyNotes } from '../../../src/core/sets/ledger-copies.ts';
+import { parseCopyNotes } from '#core/sets/ledger-copies.ts';
 
 test.each([
   ['missing: its database is not replicated: if its disk fails, every channel must be closed', 'not-replicated'],

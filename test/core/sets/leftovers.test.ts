@@ -1,7 +1,7 @@
 import { describe, expect, test } from '@jest/globals';
 import * as fc from 'fast-check';
-import { Fence, Instant } from '../../../src/core/names.ts';
-import { classifyLeftoverRuns, type RunFolder } from '../../../src/core/sets/leftovers.ts';
+import { Fence, Instant } from '#core/names.ts';
+import { classifyLeftoverRuns, type RunFolder } from '#core/sets/leftovers.ts';
 
 const NOW = new Date('2026-11-21T12:00:00.000Z');
 const instant = (hoursAgo: number) => Instant.parse(new Date(NOW.getTime() - hoursAgo * 3_600_000).toISOString());

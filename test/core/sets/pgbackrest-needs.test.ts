@@ -5,7 +5,7 @@ import {
   omitKeptNeeds,
   parsePgBackRestNeeds,
   resolveSettings,
-} from '../../../src/core/sets/pgbackrest-needs.ts';
+} from '#core/sets/pgbackrest-needs.ts';
 
 const CONFIG = `[global]
 repo-path=/old

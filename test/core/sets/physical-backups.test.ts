@@ -5,8 +5,8 @@ import {
   type Invariant,
   matchesCapturedPositions,
   type Reading,
-} from '../../../src/core/sets/positions.ts';
-import { assertSharedBackupsKeepOrder, sortIntoWaves } from '../../../src/core/sets/waves.ts';
+} from '#core/sets/positions.ts';
+import { assertSharedBackupsKeepOrder, sortIntoWaves } from '#core/sets/waves.ts';
 
 const LAW: Invariant = {
   id: 'reader-before-source',

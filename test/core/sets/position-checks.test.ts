@@ -10,7 +10,7 @@ import {
   matchesRecordedReading,
   type Reading,
   restrictInvariantsToDeclaredSources,
-} from '../../../src/core/sets/positions.ts';
+} from '#core/sets/positions.ts';
 
 // Every reading has two scopes, and every set two sources, so that a check of only the first would be noticed.
 

@@ -9,8 +9,8 @@ import {
   type Reading,
   restrictInvariantsToDeclaredSources,
   Verdict,
-} from '../../../src/core/sets/positions.ts';
-import { formatIsoMicroseconds } from '../../../src/core/text/format-counter.ts';
+} from '#core/sets/positions.ts';
+import { formatIsoMicroseconds } from '#core/text/format-counter.ts';
 
 const law: Invariant = {
   id: 'reader-before-source',

@@ -1,6 +1,6 @@
 import { describe, expect, test } from '@jest/globals';
-import type { Reading } from '../../../src/core/sets/positions.ts';
-import { assertNoWrites, NotQuiet, type WriteActivity } from '../../../src/core/sets/quiesce.ts';
+import type { Reading } from '#core/sets/positions.ts';
+import { assertNoWrites, NotQuiet, type WriteActivity } from '#core/sets/quiesce.ts';
 
 const reading = (value: string): Reading => ({
   status: 'known',

@@ -1,8 +1,8 @@
 import { expect, test } from '@jest/globals';
-import { Instant } from '../../../src/core/names.ts';
-import { ABSENT_CONTENT } from '../../../src/core/sets/absent-identities.ts';
-import type { EndReceipt } from '../../../src/core/sets/receipts.ts';
-import { getRecoveryPoint } from '../../../src/core/sets/recovery-point.ts';
+import { Instant } from '#core/names.ts';
+import { ABSENT_CONTENT } from '#core/sets/absent-identities.ts';
+import type { EndReceipt } from '#core/sets/receipts.ts';
+import { getRecoveryPoint } from '#core/sets/recovery-point.ts';
 
 const at = (time: string): Instant => Instant.parse(`2026-11-01T${time}:00.000Z`);
 const manifest = { sealedAt: at('15:00') };

@@ -1,15 +1,10 @@
 import { describe, expect, test } from '@jest/globals';
 import * as fc from 'fast-check';
-import { countMaxSets, countSetsAfterDays } from '../../../src/core/retention/retention-estimate.ts';
-import { computeSnapshotBudgets, LIMITS, suggestRetention } from '../../../src/core/retention/snapshot-budget.ts';
-import {
-  formatRetention,
-  keepsAll,
-  parseRetention,
-  type RetentionPolicy,
-} from '../../../src/core/sets/retention-policy.ts';
-import { createCalendar } from '../../../src/core/time/calendar.ts';
-import { Retention } from '../../../src/protocols/schema/retention.ts';
+import { countMaxSets, countSetsAfterDays } from '#core/retention/retention-estimate.ts';
+import { computeSnapshotBudgets, LIMITS, suggestRetention } from '#core/retention/snapshot-budget.ts';
+import { formatRetention, keepsAll, parseRetention, type RetentionPolicy } from '#core/sets/retention-policy.ts';
+import { createCalendar } from '#core/time/calendar.ts';
+import { Retention } from '#protocols/schema/retention.ts';
 import { decideRetention, type RetainableSet, type RetentionGuards } from '../../support/decision/policy.ts';
 
 const HOUR = 3600;

@@ -1,7 +1,7 @@
 import { describe, expect, test } from '@jest/globals';
 import * as fc from 'fast-check';
-import { describeKeepReason } from '../../../src/core/decision/keep-reasons.ts';
-import type { RetentionPolicy } from '../../../src/core/sets/retention-policy.ts';
+import { describeKeepReason } from '#core/decision/keep-reasons.ts';
+import type { RetentionPolicy } from '#core/sets/retention-policy.ts';
 import { decideRetention, type RetainableSet, type RetentionGuards } from '../../support/decision/policy.ts';
 
 const HOUR = 3_600_000;

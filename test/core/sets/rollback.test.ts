@@ -1,5 +1,5 @@
 import { expect, test } from '@jest/globals';
-import { formatPositionDrop } from '../../../src/core/sets/rollback.ts';
+import { formatPositionDrop } from '#core/sets/rollback.ts';
 
 test.each([
   [

@@ -1,5 +1,5 @@
 import { describe, expect, test } from '@jest/globals';
-import { normalizeRunRequest, RunRequest } from '../../../src/core/sets/run.ts';
+import { normalizeRunRequest, RunRequest } from '#core/sets/run.ts';
 
 const asked = (slot: string, reason = 'schedule') =>
   RunRequest.parse({

@@ -1,7 +1,7 @@
 import { expect, test } from '@jest/globals';
-import { type Counter, evaluateInvariants, getReadingIfKnown } from '../../../src/core/sets/positions.ts';
-import { capRunningLeads } from '../../../src/core/sets/running-lead.ts';
-import { canton } from '../../../src/protocols/canton/canton.ts';
+import { type Counter, evaluateInvariants, getReadingIfKnown } from '#core/sets/positions.ts';
+import { capRunningLeads } from '#core/sets/running-lead.ts';
+import { canton } from '#protocols/canton/canton.ts';
 
 const toReading = (role: string, values: Readonly<Record<string, number>>) => {
   const counters = Object.entries(values).map(

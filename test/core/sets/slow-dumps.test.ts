@@ -1,5 +1,5 @@
 import { expect, test } from '@jest/globals';
-import { describeSlowDumps } from '../../../src/core/sets/slow-dumps.ts';
+import { describeSlowDumps } from '#core/sets/slow-dumps.ts';
 
 const at = (hour: number) => `2026-01-01T0${hour}:00:00Z`;
 const createDumps = (notes = {}) => [

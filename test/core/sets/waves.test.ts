@@ -10,7 +10,7 @@ import {
   type SourceIdentity,
   sortIntoWaves,
   UnknownComponent,
-} from '../../../src/core/sets/waves.ts';
+} from '#core/sets/waves.ts';
 
 const ordering = (...edges: [string, string][]): Ordering => ({
   roles: Object.fromEntries(['app', 'participant', 'mediator', 'sequencer'].map((role) => [role, {}])),

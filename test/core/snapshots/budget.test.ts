@@ -1,13 +1,13 @@
 import { describe, expect, test } from '@jest/globals';
-import { countSetsAfterDays } from '../../../src/core/retention/retention-estimate.ts';
+import { countSetsAfterDays } from '#core/retention/retention-estimate.ts';
 import {
   computeSnapshotBudgets,
   DEFAULT_RETENTION,
   describeBudgetOverrun,
   findQuotaRequest,
   LIMITS,
-} from '../../../src/core/retention/snapshot-budget.ts';
-import type { RetentionPolicy } from '../../../src/core/sets/retention-policy.ts';
+} from '#core/retention/snapshot-budget.ts';
+import type { RetentionPolicy } from '#core/sets/retention-policy.ts';
 import { decideRetention, type RetainableSet } from '../../support/decision/policy.ts';
 
 const HOUR = 3600;

@@ -1,8 +1,8 @@
 import { readFileSync } from 'node:fs';
 import { expect, test } from '@jest/globals';
-import { parseConfigForCdkDeploy } from '../../../src/config/for-deployment.ts';
-import { getCloudWatchAlarmRule } from '../../../src/core/alarms/alarms.ts';
-import { computeRdsSnapshotBudgets } from '../../../src/features/backup/snapshot-budget.ts';
+import { parseConfigForCdkDeploy } from '#config/for-deployment.ts';
+import { getCloudWatchAlarmRule } from '#core/alarms/alarms.ts';
+import { computeRdsSnapshotBudgets } from '#features/backup/snapshot-budget.ts';
 
 test('the example AWS config stays below the alarm threshold for the RDS snapshot quota', () => {
   const text = readFileSync(new URL('../../../examples/on-aws/ledgerhold.yaml', import.meta.url), 'utf8');

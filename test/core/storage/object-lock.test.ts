@@ -1,5 +1,5 @@
 import { describe, expect, test } from '@jest/globals';
-import { DEFAULT_LOCK, getRenewalIntervalMs, toLockPolicy } from '../../../src/core/storage/object-lock.ts';
+import { DEFAULT_LOCK, getRenewalIntervalMs, toLockPolicy } from '#core/storage/object-lock.ts';
 import {
   FORMAT_KEY,
   getAttemptPrefix,
@@ -10,8 +10,8 @@ import {
   getReceiptKey,
   getSignatureKey,
   getTombstoneKey,
-} from '../../../src/vault/layout/layout.ts';
-import { getLockDays, isRenewalDue } from '../../../src/vault/layout/lock-periods.ts';
+} from '#vault/layout/layout.ts';
+import { getLockDays, isRenewalDue } from '#vault/layout/lock-periods.ts';
 
 const digest = 'a'.repeat(64);
 const run = { node: 'validator-1', slot: '2026-11-01T00:00:00Z', fence: 1 };

@@ -1,11 +1,11 @@
 import { readFileSync } from 'node:fs';
 import { expect, test } from '@jest/globals';
-import { findFolder, listFolders } from '../../../src/core/storage/vault-folders.ts';
-import { planRecordChanges } from '../../../src/vault/catch-up/records.ts';
-import { copyMissingVaultObjects } from '../../../src/vault/copies/copy-vault.ts';
-import { isVaultKey } from '../../../src/vault/files/uncited.ts';
-import * as layout from '../../../src/vault/layout/layout.ts';
-import { verifyUnsignedRecords } from '../../../src/vault/verify/verify-auxiliary.ts';
+import { findFolder, listFolders } from '#core/storage/vault-folders.ts';
+import { planRecordChanges } from '#vault/catch-up/records.ts';
+import { copyMissingVaultObjects } from '#vault/copies/copy-vault.ts';
+import { isVaultKey } from '#vault/files/uncited.ts';
+import * as layout from '#vault/layout/layout.ts';
+import { verifyUnsignedRecords } from '#vault/verify/verify-auxiliary.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
 
 test('every prefix of the layout lies in a listed folder', () => {

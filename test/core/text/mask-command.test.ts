@@ -1,10 +1,10 @@
 import { randomUUID } from 'node:crypto';
 import { expect, test } from '@jest/globals';
-import { areAddressesKnownToDiffer, assertBackupAllowed } from '../../../src/core/restore/backup-guard.ts';
-import { maskCommand, maskVia } from '../../../src/core/text/mask-command.ts';
-import { formatSourceWithoutCredentials, parseConnection } from '../../../src/io/postgres/connection.ts';
-import { createClassifiedPostgresError } from '../../../src/io/postgres/failures.ts';
-import { CommandFailed } from '../../../src/io/process/command.ts';
+import { areAddressesKnownToDiffer, assertBackupAllowed } from '#core/restore/backup-guard.ts';
+import { maskCommand, maskVia } from '#core/text/mask-command.ts';
+import { formatSourceWithoutCredentials, parseConnection } from '#io/postgres/connection.ts';
+import { createClassifiedPostgresError } from '#io/postgres/failures.ts';
+import { CommandFailed } from '#io/process/command.ts';
 
 const secret = randomUUID();
 const url = 'postgres://u@db:5432/shop';

@@ -1,6 +1,6 @@
 import { expect, test } from '@jest/globals';
 import * as fc from 'fast-check';
-import { maskCredentialArguments, maskCredentials } from '../../../src/core/text/mask-credentials.ts';
+import { maskCredentialArguments, maskCredentials } from '#core/text/mask-credentials.ts';
 
 const COMMANDS = [
   'docker exec -i -e PGPASSWORD=% postgres',

@@ -1,5 +1,5 @@
 import { expect, test } from '@jest/globals';
-import { findNearestWord, formatSuggestion } from '../../../src/core/text/nearest.ts';
+import { findNearestWord, formatSuggestion } from '#core/text/nearest.ts';
 
 test.each([
   ['particpant', 'participant'],

@@ -1,7 +1,7 @@
 import { execFileSync } from 'node:child_process';
 import { expect, test } from '@jest/globals';
 import * as fc from 'fast-check';
-import { quoteShellArg, quoteShellPath } from '../../../src/core/text/shell-quote.ts';
+import { quoteShellArg, quoteShellPath } from '#core/text/shell-quote.ts';
 
 /** What a shell makes of the words, each ended by NUL. */
 const heard = (words: readonly string[]): string[] =>

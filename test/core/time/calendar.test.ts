@@ -1,5 +1,5 @@
 import { describe, expect, test } from '@jest/globals';
-import { createCalendar } from '../../../src/core/time/calendar.ts';
+import { createCalendar } from '#core/time/calendar.ts';
 
 describe('the calendar of retention', () => {
   test.each([

@@ -1,16 +1,11 @@
 import { describe, expect, test } from '@jest/globals';
-import { findLatestDueSlot } from '../../../src/core/chain/settings.ts';
-import { isRetryDue, scheduleNextRetry } from '../../../src/core/members/members.ts';
-import {
-  findNextReadBackPosition,
-  isReadBackDue,
-  type ReadBack,
-  toEpochDay,
-} from '../../../src/core/members/read-back.ts';
-import { verifyReadBackFollowsPrevious } from '../../../src/core/members/verify-receipts.ts';
-import type { Lease } from '../../../src/core/sets/manifest.ts';
-import { decideSlotClaim, needsRenewal } from '../../../src/core/sets/slot.ts';
-import { createCalendar } from '../../../src/core/time/calendar.ts';
+import { findLatestDueSlot } from '#core/chain/settings.ts';
+import { isRetryDue, scheduleNextRetry } from '#core/members/members.ts';
+import { findNextReadBackPosition, isReadBackDue, type ReadBack, toEpochDay } from '#core/members/read-back.ts';
+import { verifyReadBackFollowsPrevious } from '#core/members/verify-receipts.ts';
+import type { Lease } from '#core/sets/manifest.ts';
+import { decideSlotClaim, needsRenewal } from '#core/sets/slot.ts';
+import { createCalendar } from '#core/time/calendar.ts';
 import { decideRetention } from '../../support/decision/policy.ts';
 
 const NOW = new Date('2026-11-21T09:00:00Z');

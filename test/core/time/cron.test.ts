@@ -1,8 +1,8 @@
 import { describe, expect, test } from '@jest/globals';
 import * as fc from 'fast-check';
-import { createCalendar } from '../../../src/core/time/calendar.ts';
-import { type Cron, findLastCronStart, toCron } from '../../../src/core/time/cron.ts';
-import { createSchedule } from '../../../src/core/time/schedule.ts';
+import { createCalendar } from '#core/time/calendar.ts';
+import { type Cron, findLastCronStart, toCron } from '#core/time/cron.ts';
+import { createSchedule } from '#core/time/schedule.ts';
 
 const MINUTE = 60_000;
 const HOUR = 3600;

@@ -1,9 +1,9 @@
 import { describe, expect, test } from '@jest/globals';
 import * as fc from 'fast-check';
-import { createTimeFormatter } from '../../../src/core/reports/period.ts';
-import { parseExactTime, parseUserTime } from '../../../src/core/time/parse-time.ts';
-import { parseSlot } from '../../../src/features/shared/nodes.ts';
-import { formatPosition, formatTime } from '../../../src/web/page/format.ts';
+import { createTimeFormatter } from '#core/reports/period.ts';
+import { parseExactTime, parseUserTime } from '#core/time/parse-time.ts';
+import { parseSlot } from '#features/shared/nodes.ts';
+import { formatPosition, formatTime } from '#web/page/format.ts';
 
 describe('a time that somebody typed', () => {
   test.each([

@@ -1,7 +1,7 @@
 import { describe, expect, test } from '@jest/globals';
 import * as fc from 'fast-check';
-import { createCalendar } from '../../../src/core/time/calendar.ts';
-import { createSchedule } from '../../../src/core/time/schedule.ts';
+import { createCalendar } from '#core/time/calendar.ts';
+import { createSchedule } from '#core/time/schedule.ts';
 
 const HOUR = 3600;
 

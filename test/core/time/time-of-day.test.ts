@@ -1,7 +1,7 @@
 import { describe, expect, test } from '@jest/globals';
-import { createCalendar } from '../../../src/core/time/calendar.ts';
-import { findLastCronStart, getCheckedTimeOfDay, toCron } from '../../../src/core/time/cron.ts';
-import { createSchedule, DAY_SECONDS, type Schedule, TimeOfDay } from '../../../src/core/time/schedule.ts';
+import { createCalendar } from '#core/time/calendar.ts';
+import { findLastCronStart, getCheckedTimeOfDay, toCron } from '#core/time/cron.ts';
+import { createSchedule, DAY_SECONDS, type Schedule, TimeOfDay } from '#core/time/schedule.ts';
 
 function listDueTimes(schedule: Schedule, from: string, to: string): Date[] {
   const times: Date[] = [];

@@ -1,5 +1,5 @@
 import { expect, test } from '@jest/globals';
-import { listTimeZoneWarnings } from '../../../src/core/time/zone-abbreviations.ts';
+import { listTimeZoneWarnings } from '#core/time/zone-abbreviations.ts';
 
 test('an ambiguous abbreviation is warned of, with the zone that it is taken as', () => {
   expect(listTimeZoneWarnings('BST')).toEqual([expect.stringContaining('Asia/Dhaka')]);

@@ -1,5 +1,5 @@
 import { describe, expect, test } from '@jest/globals';
-import { Instant, NetworkName, Seq, Sha256 } from '../../../src/core/names.ts';
+import { Instant, NetworkName, Seq, Sha256 } from '#core/names.ts';
 import {
   buildSeenRecord,
   compareManifestLogs,
@@ -10,7 +10,7 @@ import {
   type SeenLog,
   verifyNoFork,
   verifyNoRollbackOrFork,
-} from '../../../src/core/verify/seen.ts';
+} from '#core/verify/seen.ts';
 
 const acme = NetworkName.parse('acme');
 const at = (day: number): Instant => Instant.parse(`2026-11-0${day}T00:00:00.000Z`);

@@ -1,5 +1,5 @@
 import { createCipheriv, createDecipheriv, hkdfSync, randomBytes } from 'node:crypto';
-import { toCanonicalBytes } from '../../../src/core/canonical.ts';
+import { toCanonicalBytes } from '#core/canonical.ts';
 import { type JsonOperation, ServiceFault } from '../../support/aws-json.ts';
 
 /** Fakes KMS's GenerateDataKey and Decrypt. Each data key is bound to its encryption context. */

@@ -1,7 +1,7 @@
-import { computeBlockHash } from '../../../src/protocols/ethereum/blocks/hash.ts';
-import { getCandidateHashRules } from '../../../src/protocols/ethereum/blocks/hash-rules.ts';
-import { createKeccak256, toHex } from '../../../src/protocols/ethereum/blocks/keccak.ts';
-import { createEmptyBlockLayout, parseBlockOffsetsIntoLayout } from '../../../src/protocols/ethereum/blocks/layout.ts';
+import { computeBlockHash } from '#protocols/ethereum/blocks/hash.ts';
+import { getCandidateHashRules } from '#protocols/ethereum/blocks/hash-rules.ts';
+import { createKeccak256, toHex } from '#protocols/ethereum/blocks/keccak.ts';
+import { createEmptyBlockLayout, parseBlockOffsetsIntoLayout } from '#protocols/ethereum/blocks/layout.ts';
 
 export interface ChainBlock {
   readonly bytes: Uint8Array;

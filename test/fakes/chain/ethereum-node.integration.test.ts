@@ -1,6 +1,6 @@
 import { beforeAll, describe, expect, test } from '@jest/globals';
-import { createGuardedHttp } from '../../../src/io/http/http.ts';
-import { createOriginAllowlist } from '../../../src/io/http/http-guard.ts';
+import { createGuardedHttp } from '#io/http/http.ts';
+import { createOriginAllowlist } from '#io/http/http-guard.ts';
 import { buildToyChain, buildToyTransactions, type ToyChain } from '../../support/chain/toy-chain.ts';
 import { captureRejection } from '../../support/errors.ts';
 import type { Dialect } from './ethereum-dialects.ts';

@@ -1,7 +1,7 @@
-import { TargetAway, WriteRefused } from '../../../src/features/lightning/errors.ts';
-import { classifyWrite, type LogHead } from '../../../src/features/lightning/log/decide.ts';
-import type { AnyWrite, NodeReport, Write, WriteTarget } from '../../../src/features/lightning/ports.ts';
-import { packWrite, unpackStatements } from '../../../src/features/lightning/statements.ts';
+import { TargetAway, WriteRefused } from '#features/lightning/errors.ts';
+import { classifyWrite, type LogHead } from '#features/lightning/log/decide.ts';
+import type { AnyWrite, NodeReport, Write, WriteTarget } from '#features/lightning/ports.ts';
+import { packWrite, unpackStatements } from '#features/lightning/statements.ts';
 
 /** Keeps writes in memory, by the rules of a replica. */
 export class MemoryTarget implements WriteTarget {

@@ -1,10 +1,6 @@
 import { DatabaseSync } from 'node:sqlite';
-import {
-  createMessageSplitter,
-  parseMessage,
-  serializeMessage,
-} from '../../../src/features/lightning/plugin/messages.ts';
-import type { Worker } from '../../../src/features/lightning/plugin/supervisor.ts';
+import { createMessageSplitter, parseMessage, serializeMessage } from '#features/lightning/plugin/messages.ts';
+import type { Worker } from '#features/lightning/plugin/supervisor.ts';
 
 export interface ModelNodeOptions {
   /** The database's file, or `:memory:`. */

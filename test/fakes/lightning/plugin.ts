@@ -1,13 +1,9 @@
 import { randomBytes } from 'node:crypto';
 import { PassThrough } from 'node:stream';
-import type { ReplicaConnection } from '../../../src/features/lightning/plugin/persistent-connection.ts';
-import {
-  type SupervisorOptions,
-  superviseWorker,
-  type Worker,
-} from '../../../src/features/lightning/plugin/supervisor.ts';
-import { serveDbWriteRequests, type WorkerOptions } from '../../../src/features/lightning/plugin/worker.ts';
-import type { NodeReport } from '../../../src/features/lightning/ports.ts';
+import type { ReplicaConnection } from '#features/lightning/plugin/persistent-connection.ts';
+import { type SupervisorOptions, superviseWorker, type Worker } from '#features/lightning/plugin/supervisor.ts';
+import { serveDbWriteRequests, type WorkerOptions } from '#features/lightning/plugin/worker.ts';
+import type { NodeReport } from '#features/lightning/ports.ts';
 
 const RUNE_KEYS = [randomBytes(64)] as const;
 

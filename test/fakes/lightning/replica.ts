@@ -1,5 +1,5 @@
-import { computePublicKeyPin } from '../../../src/features/lightning/identity.ts';
-import { type ReplicaServer, serveReplica } from '../../../src/features/lightning/replica/server.ts';
+import { computePublicKeyPin } from '#features/lightning/identity.ts';
+import { type ReplicaServer, serveReplica } from '#features/lightning/replica/server.ts';
 
 export interface SingleNodeReplicaOptions {
   readonly folder: string;

@@ -1,6 +1,6 @@
 import { createECDH, createHash } from 'node:crypto';
 import { base58 } from '@scure/base';
-import type { AddressFormat } from '../../../src/protocols/multichain/addresses.ts';
+import type { AddressFormat } from '#protocols/multichain/addresses.ts';
 
 /** A private key as a node has it. */
 export interface WalletKey {

@@ -1,7 +1,7 @@
 import { existsSync, writeFileSync } from 'node:fs';
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { dirname } from 'node:path';
-import type { AddressFormat } from '../../../src/protocols/multichain/addresses.ts';
+import type { AddressFormat } from '#protocols/multichain/addresses.ts';
 import { type Loopback, readRequestBody, serve } from '../../support/loopback.ts';
 import {
   derivePublicKeyAddress,

@@ -1,7 +1,7 @@
 import { randomBytes } from 'node:crypto';
 import { type Input, RLP } from '@ethereumjs/rlp';
 import secp256k1 from 'secp256k1';
-import { createKeccak256, toHex } from '../../../src/protocols/ethereum/blocks/keccak.ts';
+import { createKeccak256, toHex } from '#protocols/ethereum/blocks/keccak.ts';
 
 export const keccak = await createKeccak256();
 

@@ -1,5 +1,5 @@
 import { type Input, RLP } from '@ethereumjs/rlp';
-import { toHex } from '../../../src/protocols/ethereum/blocks/keccak.ts';
+import { toHex } from '#protocols/ethereum/blocks/keccak.ts';
 import { computeReferenceListRoot } from '../../support/chain/toy-chain.ts';
 import {
   type Account,

@@ -1,6 +1,6 @@
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { toHex } from '../../../src/protocols/ethereum/blocks/keccak.ts';
+import { toHex } from '#protocols/ethereum/blocks/keccak.ts';
 import { toBytes } from './accounts.ts';
 import { decodeBlock, type ExecutedBlock } from './blocks.ts';
 import { buildGenesisBlock, detectEngine, type Genesis, type Rules, resolveValidators, verifyBlock } from './rules.ts';

@@ -1,5 +1,5 @@
 import { RLP } from '@ethereumjs/rlp';
-import { computeTrieRoot } from '../../../src/protocols/ethereum/blocks/trie-root.ts';
+import { computeTrieRoot } from '#protocols/ethereum/blocks/trie-root.ts';
 import { keccak, type Transaction, toBytes, toWord } from './accounts.ts';
 
 export interface AccountState {

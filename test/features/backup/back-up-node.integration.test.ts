@@ -1,9 +1,9 @@
 import { describe, expect, test } from '@jest/globals';
-import { Slot } from '../../../src/core/names.ts';
-import { backUpNode } from '../../../src/features/backup/back-up-node.ts';
-import { NodeBackupJson, toNodeBackupJson } from '../../../src/features/backup/json.ts';
-import { UnknownNode } from '../../../src/features/shared/config.ts';
-import type { ProgressEvent } from '../../../src/features/shared/context.ts';
+import { Slot } from '#core/names.ts';
+import { backUpNode } from '#features/backup/back-up-node.ts';
+import { NodeBackupJson, toNodeBackupJson } from '#features/backup/json.ts';
+import { UnknownNode } from '#features/shared/config.ts';
+import type { ProgressEvent } from '#features/shared/context.ts';
 import { startChainCli } from '../../support/chain/cli.ts';
 import { createExecutionSteps, startAwsFixture } from '../../support/cli/on-aws.ts';
 import { loadTestContext } from '../../support/context.ts';

@@ -1,8 +1,8 @@
 import { afterEach, expect, jest, test } from '@jest/globals';
-import { type Vault, VaultUnavailable } from '../../../src/core/vault.ts';
-import { withSetProtectedFromRetention } from '../../../src/features/backup/hold-set.ts';
-import type { ProgressEvent } from '../../../src/features/shared/context.ts';
-import { readActiveHolds } from '../../../src/vault/sets/holds.ts';
+import { type Vault, VaultUnavailable } from '#core/vault.ts';
+import { withSetProtectedFromRetention } from '#features/backup/hold-set.ts';
+import type { ProgressEvent } from '#features/shared/context.ts';
+import { readActiveHolds } from '#vault/sets/holds.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
 import { createTestContext } from '../../support/context.ts';
 

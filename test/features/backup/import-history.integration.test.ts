@@ -1,9 +1,9 @@
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, test } from '@jest/globals';
-import { ImportedHistoryJson, toImportedHistoryJson } from '../../../src/features/backup/import/history-json.ts';
-import { HistoryExists, importHistory } from '../../../src/features/backup/import/import-history.ts';
-import type { ProgressEvent } from '../../../src/features/shared/context.ts';
+import { ImportedHistoryJson, toImportedHistoryJson } from '#features/backup/import/history-json.ts';
+import { HistoryExists, importHistory } from '#features/backup/import/import-history.ts';
+import type { ProgressEvent } from '#features/shared/context.ts';
 import { startChainCli } from '../../support/chain/cli.ts';
 import { buildToyChain } from '../../support/chain/toy-chain.ts';
 import { buildBranch } from '../../support/chain/toy-network.ts';

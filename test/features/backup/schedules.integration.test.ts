@@ -1,7 +1,7 @@
 import { hostname } from 'node:os';
 import { expect, test } from '@jest/globals';
-import { listChainSchedules, setChainSchedule } from '../../../src/features/backup/chain/schedules.ts';
-import { ChainScheduleJson, ChainSchedulesJson } from '../../../src/features/backup/chain/schedules-json.ts';
+import { listChainSchedules, setChainSchedule } from '#features/backup/chain/schedules.ts';
+import { ChainScheduleJson, ChainSchedulesJson } from '#features/backup/chain/schedules-json.ts';
 import { startChainCli } from '../../support/chain/cli.ts';
 import { loadTestContext } from '../../support/context.ts';
 import { assertMatchesSchema } from '../../support/json-result.ts';

@@ -1,7 +1,7 @@
 import { expect, test } from '@jest/globals';
-import { Slot } from '../../../src/core/names.ts';
-import { assertNoSlotCaseConflict } from '../../../src/features/backup/slot-case.ts';
-import { getLeaseKey } from '../../../src/vault/layout/layout.ts';
+import { Slot } from '#core/names.ts';
+import { assertNoSlotCaseConflict } from '#features/backup/slot-case.ts';
+import { getLeaseKey } from '#vault/layout/layout.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
 
 test('a backup name that differs from an earlier one only by case is refused', async () => {

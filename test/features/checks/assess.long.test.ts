@@ -1,11 +1,11 @@
 import { cp, mkdir, rm } from 'node:fs/promises';
 import { afterAll, afterEach, beforeAll, beforeEach, expect, test } from '@jest/globals';
-import { Assessment } from '../../../src/core/checks/findings.ts';
-import { assessNetwork } from '../../../src/features/checks/assess.ts';
-import { assessBeforeRestore } from '../../../src/features/checks/restore-plan.ts';
-import { planBackups } from '../../../src/features/status/plan/plan.ts';
-import type { ThrowawayPostgres } from '../../../src/io/postgres/servers/server.ts';
-import { createLeaseHolderId } from '../../../src/local/holder.ts';
+import { Assessment } from '#core/checks/findings.ts';
+import { assessNetwork } from '#features/checks/assess.ts';
+import { assessBeforeRestore } from '#features/checks/restore-plan.ts';
+import { planBackups } from '#features/status/plan/plan.ts';
+import type { ThrowawayPostgres } from '#io/postgres/servers/server.ts';
+import { createLeaseHolderId } from '#local/holder.ts';
 import { createCantonDatabases } from '../../support/checks/canton.ts';
 import { backUpChain, findVaultFile, haltMultiChain } from '../../support/checks/faults.ts';
 import { AWS_ACCOUNT, HOUR_MS, MINUTE_MS, openFakeSite, type Site } from '../../support/checks/site.ts';

@@ -2,9 +2,9 @@ import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, jest, test } from '@jest/globals';
-import { ComponentName, NodeName } from '../../../src/core/names.ts';
-import { toSlot } from '../../../src/core/time/schedule.ts';
-import { canton } from '../../../src/protocols/canton/canton.ts';
+import { ComponentName, NodeName } from '#core/names.ts';
+import { toSlot } from '#core/time/schedule.ts';
+import { canton } from '#protocols/canton/canton.ts';
 import { CountingVault } from '../../fakes/counting-vault.ts';
 import { buildReading, buildToyRun, createToySteps, generateKeys } from '../../support/sets/toy-sets.ts';
 
@@ -12,11 +12,11 @@ const toKeyArn = (name: string) => `arn:aws:kms:eu-west-1:111122223333:key/${nam
 const USUAL = toKeyArn('usual');
 const DISABLED = toKeyArn('disabled');
 
-jest.unstable_mockModule('../../../src/aws/open.ts', () => ({
+jest.unstable_mockModule('#aws/open.ts', () => ({
   openKeyInspector: () => async (key: string) => (key === DISABLED ? { fault: 'Disabled' } : {}),
 }));
-const { createPlanChecks, planAssessedRestore } = await import('../../../src/features/checks/restore-plan.ts');
-const { choosePlan } = await import('../../../src/features/restore/run/choose-plan.ts');
+const { createPlanChecks, planAssessedRestore } = await import('#features/checks/restore-plan.ts');
+const { choosePlan } = await import('#features/restore/run/choose-plan.ts');
 const { loadTestContext } = await import('../../support/context.ts');
 
 const toTime = (hour: number) => new Date(Date.parse('2026-11-01T00:00:00Z') + hour * 3_600_000);

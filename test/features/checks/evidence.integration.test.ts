@@ -1,7 +1,7 @@
 import { readdir, rename, rm, writeFile } from 'node:fs/promises';
 import { describe, expect, test } from '@jest/globals';
-import { Assessment } from '../../../src/core/checks/findings.ts';
-import { generateAgeIdentity } from '../../../src/io/crypto/age.ts';
+import { Assessment } from '#core/checks/findings.ts';
+import { generateAgeIdentity } from '#io/crypto/age.ts';
 import { changeNewestFile, findVaultFile } from '../../support/checks/faults.ts';
 import { openFakeSite, type Site } from '../../support/checks/site.ts';
 import '../../support/no-pauses.ts';

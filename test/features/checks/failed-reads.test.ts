@@ -1,14 +1,14 @@
 import { expect, test } from '@jest/globals';
-import { toAssessment } from '../../../src/core/checks/assessment.ts';
-import { groupSymptoms, listProblems, type Symptom } from '../../../src/core/checks/problems.ts';
-import { toErrorFinding, toUnreadFinding } from '../../../src/core/checks/results.ts';
-import type { LedgerholdError } from '../../../src/core/errors.ts';
-import { VaultUnavailable } from '../../../src/core/vault.ts';
-import { type Expectation, markFailedReads } from '../../../src/features/checks/failed-reads.ts';
-import { CheckTimedOut } from '../../../src/io/async/time-limit.ts';
-import { HostUnreachable } from '../../../src/io/http/http-errors.ts';
-import { DatabaseUnavailable, LoginRefused, NoSuchDatabase } from '../../../src/io/postgres/errors.ts';
-import { LightningSilent } from '../../../src/protocols/lightning/errors.ts';
+import { toAssessment } from '#core/checks/assessment.ts';
+import { groupSymptoms, listProblems, type Symptom } from '#core/checks/problems.ts';
+import { toErrorFinding, toUnreadFinding } from '#core/checks/results.ts';
+import type { LedgerholdError } from '#core/errors.ts';
+import { VaultUnavailable } from '#core/vault.ts';
+import { type Expectation, markFailedReads } from '#features/checks/failed-reads.ts';
+import { CheckTimedOut } from '#io/async/time-limit.ts';
+import { HostUnreachable } from '#io/http/http-errors.ts';
+import { DatabaseUnavailable, LoginRefused, NoSuchDatabase } from '#io/postgres/errors.ts';
+import { LightningSilent } from '#protocols/lightning/errors.ts';
 
 const now = new Date('2026-11-01T00:00:00Z');
 

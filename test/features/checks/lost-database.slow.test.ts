@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
-import { Assessment } from '../../../src/core/checks/findings.ts';
-import type { ThrowawayPostgres } from '../../../src/io/postgres/servers/server.ts';
+import { Assessment } from '#core/checks/findings.ts';
+import type { ThrowawayPostgres } from '#io/postgres/servers/server.ts';
 import { openFakeSite, type Site } from '../../support/checks/site.ts';
 import { describeWithPostgres } from '../../support/postgres.ts';
 import { appendEvent, queryValue, startVolumeDatabases } from '../../support/sets/volume-databases.ts';

@@ -1,9 +1,9 @@
 import { cp, rm } from 'node:fs/promises';
 import { describe, expect, test } from '@jest/globals';
-import { Assessment } from '../../../src/core/checks/findings.ts';
-import { listProblems } from '../../../src/core/checks/problems.ts';
-import { runCheckJob } from '../../../src/vault/checks/run.ts';
-import { findNewestManifest } from '../../../src/vault/sets/newest.ts';
+import { Assessment } from '#core/checks/findings.ts';
+import { listProblems } from '#core/checks/problems.ts';
+import { runCheckJob } from '#vault/checks/run.ts';
+import { findNewestManifest } from '#vault/sets/newest.ts';
 import { changeNewestFile } from '../../support/checks/faults.ts';
 import { HOUR_MS, openFakeSite, type Site } from '../../support/checks/site.ts';
 import '../../support/no-pauses.ts';

@@ -1,8 +1,8 @@
 import { renameSync, rmSync } from 'node:fs';
 import { beforeEach, expect, test } from '@jest/globals';
-import type { Assessment } from '../../../src/core/checks/findings.ts';
-import { assessNetwork } from '../../../src/features/checks/assess.ts';
-import { openFillJournal } from '../../../src/features/restore/records/fills.ts';
+import type { Assessment } from '#core/checks/findings.ts';
+import { assessNetwork } from '#features/checks/assess.ts';
+import { openFillJournal } from '#features/restore/records/fills.ts';
 import { createHistoryRunner } from '../../support/chain/toy-history.ts';
 import { BACKED_UP_AT, CHAIN_NODE_CONFIG, useStatusFolder } from '../../support/status-folder.ts';
 

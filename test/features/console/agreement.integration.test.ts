@@ -3,7 +3,7 @@ import { readdir, rename, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, test } from '@jest/globals';
 import * as fc from 'fast-check';
-import type { ViewData, ViewName } from '../../../src/features/console/contract.ts';
+import type { ViewData, ViewName } from '#features/console/contract.ts';
 import { readTestTime } from '../../support/clock.ts';
 import { CHAIN, type ChainSite, MEMBERS, openSiteConsole, startChainSite } from '../../support/console/chain-site.ts';
 import { listSeeds } from '../../support/seeds.ts';

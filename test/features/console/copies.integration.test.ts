@@ -1,7 +1,7 @@
 import { glob, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
-import { readMember } from '../../../src/vault/members/members.ts';
+import { readMember } from '#vault/members/members.ts';
 import { readTestTime } from '../../support/clock.ts';
 import { type ChainSite, openSiteConsole, startChainSite } from '../../support/console/chain-site.ts';
 import { loadTestContext } from '../../support/context.ts';

@@ -1,8 +1,8 @@
 import { expect, test } from '@jest/globals';
-import { openVaultConsole } from '../../../src/features/console/vault-console.ts';
-import { createFolderJanitor } from '../../../src/local/folder/folder-vault.ts';
-import { requireSetBySelector } from '../../../src/vault/logs/manifests.ts';
-import { placeUserHold } from '../../../src/vault/sets/user-holds.ts';
+import { openVaultConsole } from '#features/console/vault-console.ts';
+import { createFolderJanitor } from '#local/folder/folder-vault.ts';
+import { requireSetBySelector } from '#vault/logs/manifests.ts';
+import { placeUserHold } from '#vault/sets/user-holds.ts';
 import { createPruningNode } from '../../support/history/node.ts';
 import { BACKED_UP_AT, SET_NODE, useStatusFolder } from '../../support/status-folder.ts';
 

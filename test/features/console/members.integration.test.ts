@@ -1,12 +1,12 @@
 import { mkdir, rename, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
-import { MemberUnavailable } from '../../../src/core/members/delivery.ts';
-import { getWorstDeliveryStatus } from '../../../src/features/members/deliver.ts';
-import { openOrInitializeMemberRegistry, requireMember } from '../../../src/features/members/registry.ts';
-import { openSigner } from '../../../src/features/shared/config.ts';
-import { runRequestedCheck } from '../../../src/vault/members/check.ts';
-import { deliverToMembers } from '../../../src/vault/members/deliver.ts';
+import { MemberUnavailable } from '#core/members/delivery.ts';
+import { getWorstDeliveryStatus } from '#features/members/deliver.ts';
+import { openOrInitializeMemberRegistry, requireMember } from '#features/members/registry.ts';
+import { openSigner } from '#features/shared/config.ts';
+import { runRequestedCheck } from '#vault/members/check.ts';
+import { deliverToMembers } from '#vault/members/deliver.ts';
 import { readTestTime } from '../../support/clock.ts';
 import { CHAIN, type ChainSite, openSiteConsole, startChainSite } from '../../support/console/chain-site.ts';
 import { loadTestContext } from '../../support/context.ts';

@@ -1,6 +1,6 @@
 import { expect, test } from '@jest/globals';
-import { ConsoleConfig } from '../../../src/config/sections/console.ts';
-import { toPerson } from '../../../src/features/console/people.ts';
+import { ConsoleConfig } from '#config/sections/console.ts';
+import { toPerson } from '#features/console/people.ts';
 
 const ROLES = { viewers: ['auditors'], operators: ['admins'] };
 

@@ -1,6 +1,6 @@
 import { randomUUID } from 'node:crypto';
 import { expect, test } from '@jest/globals';
-import { listKnownSecrets, redactJson } from '../../../src/features/console/redact.ts';
+import { listKnownSecrets, redactJson } from '#features/console/redact.ts';
 
 const KEY = randomUUID();
 

@@ -1,5 +1,5 @@
 import { expect, test } from '@jest/globals';
-import { getManifestKey } from '../../../src/vault/layout/layout.ts';
+import { getManifestKey } from '#vault/layout/layout.ts';
 import { writeGrowingBackups } from '../../support/console/growing-node.ts';
 import { openToyConsole } from '../../support/console/service.ts';
 import { buildToyVault } from '../../support/console/toy-vault.ts';

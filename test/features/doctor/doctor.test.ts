@@ -1,9 +1,9 @@
 import { expect, test } from '@jest/globals';
-import { NetworkName, NodeName, toInstant } from '../../../src/core/names.ts';
-import { runDoctor, runPreDeployChecks } from '../../../src/features/doctor/doctor.ts';
-import { DoctorJson, toDoctorJson } from '../../../src/features/doctor/json.ts';
-import { sha256 } from '../../../src/io/crypto/digest.ts';
-import { appendRestoreEntry } from '../../../src/vault/records/restores.ts';
+import { NetworkName, NodeName, toInstant } from '#core/names.ts';
+import { runDoctor, runPreDeployChecks } from '#features/doctor/doctor.ts';
+import { DoctorJson, toDoctorJson } from '#features/doctor/json.ts';
+import { sha256 } from '#io/crypto/digest.ts';
+import { appendRestoreEntry } from '#vault/records/restores.ts';
 import { assertMatchesSchema } from '../../support/json-result.ts';
 import { BACKED_UP_AT, SET_NODE, useStatusFolder } from '../../support/status-folder.ts';
 

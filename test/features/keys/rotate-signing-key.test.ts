@@ -2,12 +2,8 @@ import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, test } from '@jest/globals';
-import {
-  createNextSigningKey,
-  getNextKeyFileName,
-  SigningKeyJson,
-} from '../../../src/features/keys/rotate-signing-key.ts';
-import { resolveTrustedKeys } from '../../../src/vault/logs/trust.ts';
+import { createNextSigningKey, getNextKeyFileName, SigningKeyJson } from '#features/keys/rotate-signing-key.ts';
+import { resolveTrustedKeys } from '#vault/logs/trust.ts';
 import { loadTestContext } from '../../support/context.ts';
 import { assertMatchesSchema } from '../../support/json-result.ts';
 import { generateKeys } from '../../support/sets/toy-sets.ts';

@@ -1,8 +1,8 @@
 import { expect, test } from '@jest/globals';
-import { beginRotation } from '../../../src/features/keys/begin.ts';
-import { RotationBeginJson, RotationStatusJson, toRotationCheckJson } from '../../../src/features/keys/json.ts';
-import { recheckNewestRotationSet } from '../../../src/features/keys/status.ts';
-import type { ProgressEvent } from '../../../src/features/shared/context.ts';
+import { beginRotation } from '#features/keys/begin.ts';
+import { RotationBeginJson, RotationStatusJson, toRotationCheckJson } from '#features/keys/json.ts';
+import { recheckNewestRotationSet } from '#features/keys/status.ts';
+import type { ProgressEvent } from '#features/shared/context.ts';
 import { startAwsFixture } from '../../support/cli/on-aws.ts';
 import { loadTestContext } from '../../support/context.ts';
 import { assertMatchesSchema } from '../../support/json-result.ts';

@@ -1,7 +1,7 @@
 import { expect, test } from '@jest/globals';
-import type { ReplicaStatus } from '../../../src/features/lightning/ports.ts';
-import { type BackupReadings, decideReplicaFacts } from '../../../src/features/lightning/use-cases/backup-facts.ts';
-import type { ReplicaFacts } from '../../../src/protocols/lightning/replica-facts.ts';
+import type { ReplicaStatus } from '#features/lightning/ports.ts';
+import { type BackupReadings, decideReplicaFacts } from '#features/lightning/use-cases/backup-facts.ts';
+import type { ReplicaFacts } from '#protocols/lightning/replica-facts.ts';
 
 const named = { replica: 'pin', replicaPlace: 'place' };
 const PREVIOUS = { ...named, replicaCopy: 'copy', databaseVersion: 100, shipsTo: 's3://shipped/' };

@@ -1,5 +1,5 @@
 import { expect, test } from '@jest/globals';
-import { type DatabaseState, decideStart } from '../../../src/features/lightning/start/decide.ts';
+import { type DatabaseState, decideStart } from '#features/lightning/start/decide.ts';
 
 const sound = (version: number): DatabaseState => ({ kind: 'sound', version });
 const refusal = (problem: RegExp) => ({ kind: 'refuse', problem: expect.stringMatching(problem) });

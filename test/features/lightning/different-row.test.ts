@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
-import { describeFirstDifferingRow } from '../../../src/features/lightning/different-row.ts';
+import { describeFirstDifferingRow } from '#features/lightning/different-row.ts';
 
 const BOTH = `
   CREATE TABLE peers (id INTEGER PRIMARY KEY, seen BIGINT);

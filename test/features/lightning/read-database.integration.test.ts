@@ -4,11 +4,11 @@ import { copyFileSync, readFileSync, statSync, symlinkSync, utimesSync } from 'n
 import { join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 import { expect, test } from '@jest/globals';
-import { tryReadDatabaseVars } from '../../../src/features/lightning/database-vars.ts';
-import { describeFirstDifferingRow } from '../../../src/features/lightning/different-row.ts';
-import { CommitUnfinished, readWithoutLock } from '../../../src/features/lightning/read-database.ts';
-import { inspectDatabase } from '../../../src/features/lightning/start/local-database.ts';
-import { readSqliteState } from '../../../src/features/lightning/wallet/read.ts';
+import { tryReadDatabaseVars } from '#features/lightning/database-vars.ts';
+import { describeFirstDifferingRow } from '#features/lightning/different-row.ts';
+import { CommitUnfinished, readWithoutLock } from '#features/lightning/read-database.ts';
+import { inspectDatabase } from '#features/lightning/start/local-database.ts';
+import { readSqliteState } from '#features/lightning/wallet/read.ts';
 import { createTempFolder } from '../../support/chain/geth.ts';
 
 const RAISE = 'UPDATE vars SET intval = intval + 1; UPDATE channels SET next_index_local = next_index_local + 1';

@@ -5,11 +5,11 @@ import { join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
 import * as fc from 'fast-check';
-import { findDifferentTable } from '../../../src/features/lightning/log/compare.ts';
-import { readWithoutLock } from '../../../src/features/lightning/read-database.ts';
-import { readRuneKeys, sealRune, sealRunesInWrite, unsealRune } from '../../../src/features/lightning/runes.ts';
-import { packStatements, packWrite, unpackStatements } from '../../../src/features/lightning/statements.ts';
-import { copyWithSealedRunes, queryRunes, unsealStoredRunes } from '../../../src/features/lightning/stored-runes.ts';
+import { findDifferentTable } from '#features/lightning/log/compare.ts';
+import { readWithoutLock } from '#features/lightning/read-database.ts';
+import { readRuneKeys, sealRune, sealRunesInWrite, unsealRune } from '#features/lightning/runes.ts';
+import { packStatements, packWrite, unpackStatements } from '#features/lightning/statements.ts';
+import { copyWithSealedRunes, queryRunes, unsealStoredRunes } from '#features/lightning/stored-runes.ts';
 
 const KEYS = [randomBytes(64)] as const;
 const OTHER_KEYS = [randomBytes(64)] as const;

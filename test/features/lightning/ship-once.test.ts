@@ -1,8 +1,8 @@
 import { rmSync, truncateSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from '@jest/globals';
-import { shipToVault } from '../../../src/features/lightning/use-cases/ship.ts';
-import { generateAgeIdentity } from '../../../src/io/crypto/age.ts';
+import { shipToVault } from '#features/lightning/use-cases/ship.ts';
+import { generateAgeIdentity } from '#io/crypto/age.ts';
 import { createTestContext } from '../../support/context.ts';
 import { generateKeys } from '../../support/sets/toy-sets.ts';
 import { add, LogFixture } from './log/fixture.ts';

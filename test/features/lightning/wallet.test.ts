@@ -1,7 +1,7 @@
 import { expect, test } from '@jest/globals';
-import { parseWallet } from '../../../src/features/lightning/wallet/address.ts';
-import { judgeStandbys, type WalletServer } from '../../../src/features/lightning/wallet/copy.ts';
-import { explainUnfitWallet, parseChannelStates } from '../../../src/features/lightning/wallet/witness.ts';
+import { parseWallet } from '#features/lightning/wallet/address.ts';
+import { judgeStandbys, type WalletServer } from '#features/lightning/wallet/copy.ts';
+import { explainUnfitWallet, parseChannelStates } from '#features/lightning/wallet/witness.ts';
 
 test.each([
   ['postgres://ln:a%40b@db:6000/ln', ['postgres://ln:a%40b@db:6000/ln']],

@@ -1,6 +1,6 @@
 import { expect, test } from '@jest/globals';
 import * as fc from 'fast-check';
-import { encodeFrameInSlices, FrameDecoder } from '../../../src/features/lightning/wire.ts';
+import { encodeFrameInSlices, FrameDecoder } from '#features/lightning/wire.ts';
 
 test('Lightning replication frames are decoded as they were sent, wherever the stream is split', async () => {
   const sizes = fc.array(fc.oneof(fc.nat(8), fc.nat(200_000)), { maxLength: 4 });

@@ -2,10 +2,10 @@ import { mkdir, mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
-import { assertSeparateFolder } from '../../../src/features/members/folders.ts';
-import { listMembersServedByThisMachine, recheckWaitingMembers } from '../../../src/features/members/local-delivery.ts';
-import type { OpenRegistry } from '../../../src/features/members/registry.ts';
-import { readMember, readMembers, updateMember } from '../../../src/vault/members/members.ts';
+import { assertSeparateFolder } from '#features/members/folders.ts';
+import { listMembersServedByThisMachine, recheckWaitingMembers } from '#features/members/local-delivery.ts';
+import type { OpenRegistry } from '#features/members/registry.ts';
+import { readMember, readMembers, updateMember } from '#vault/members/members.ts';
 import { createDeliveryFixture } from '../../support/members/delivery-fixture.ts';
 
 let home: string;

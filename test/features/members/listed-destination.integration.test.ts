@@ -1,7 +1,7 @@
 import { resolve } from 'node:path';
 import { expect, test } from '@jest/globals';
-import { assertDestinationListed } from '../../../src/features/members/resolve-destination.ts';
-import type { LoadedConfig } from '../../../src/features/shared/config.ts';
+import { assertDestinationListed } from '#features/members/resolve-destination.ts';
+import type { LoadedConfig } from '#features/shared/config.ts';
 
 const account = '222222222222';
 const bucket = { bucket: 'theirs', region: 'eu-west-1' };

@@ -1,17 +1,17 @@
 import { existsSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import { beforeEach, expect, test } from '@jest/globals';
-import { describeKeepReason } from '../../../src/core/decision/keep-reasons.ts';
-import { LedgerholdError } from '../../../src/core/errors.ts';
-import { ACCEPTED_LOSSES_PREFIX } from '../../../src/core/sets/accepted-loss.ts';
-import { toRecordedSchedule } from '../../../src/core/time/recorded-schedule.ts';
-import { storeConfigOrWarn } from '../../../src/features/backup/store-config.ts';
-import { forgetBackups } from '../../../src/features/prune/forget.ts';
-import { holdBackup } from '../../../src/features/prune/hold.ts';
-import { pruneBackups } from '../../../src/features/prune/prune.ts';
-import { takeNodeInventory } from '../../../src/features/shared/inventory/inventory.ts';
-import { listNodeLogs, rememberNewestBackups } from '../../../src/features/shared/inventory/known-backups.ts';
-import { explainKeptSets } from '../../../src/features/status/sets/kept-for.ts';
+import { describeKeepReason } from '#core/decision/keep-reasons.ts';
+import { LedgerholdError } from '#core/errors.ts';
+import { ACCEPTED_LOSSES_PREFIX } from '#core/sets/accepted-loss.ts';
+import { toRecordedSchedule } from '#core/time/recorded-schedule.ts';
+import { storeConfigOrWarn } from '#features/backup/store-config.ts';
+import { forgetBackups } from '#features/prune/forget.ts';
+import { holdBackup } from '#features/prune/hold.ts';
+import { pruneBackups } from '#features/prune/prune.ts';
+import { takeNodeInventory } from '#features/shared/inventory/inventory.ts';
+import { listNodeLogs, rememberNewestBackups } from '#features/shared/inventory/known-backups.ts';
+import { explainKeptSets } from '#features/status/sets/kept-for.ts';
 import { SET_NODE } from '../../support/status-folder.ts';
 import { OTHER_NODE, useTwoNodes } from '../../support/two-nodes.ts';
 

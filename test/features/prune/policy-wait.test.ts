@@ -1,12 +1,12 @@
 import { existsSync } from 'node:fs';
 import { describe, expect, test } from '@jest/globals';
-import { pruneBackups } from '../../../src/features/prune/prune.ts';
-import { applyNodeRetention, expireBackupsInSecondVault } from '../../../src/features/prune/retention.ts';
-import { previewRetention } from '../../../src/features/status/plan/node-plan.ts';
-import { createFolderVault } from '../../../src/local/folder/folder-vault.ts';
-import { copyMissingVaultObjects } from '../../../src/vault/copies/copy-vault.ts';
-import { resolveTrustedKeys } from '../../../src/vault/logs/trust.ts';
-import { listPolicyWaits, openRetentionLog } from '../../../src/vault/policy/state.ts';
+import { pruneBackups } from '#features/prune/prune.ts';
+import { applyNodeRetention, expireBackupsInSecondVault } from '#features/prune/retention.ts';
+import { previewRetention } from '#features/status/plan/node-plan.ts';
+import { createFolderVault } from '#local/folder/folder-vault.ts';
+import { copyMissingVaultObjects } from '#vault/copies/copy-vault.ts';
+import { resolveTrustedKeys } from '#vault/logs/trust.ts';
+import { listPolicyWaits, openRetentionLog } from '#vault/policy/state.ts';
 import { runToyBackup } from '../../support/sets/toy-sets.ts';
 import { SET_NODE, useStatusFolder } from '../../support/status-folder.ts';
 

@@ -1,5 +1,5 @@
 import { expect, test } from '@jest/globals';
-import type { ApplyResult } from '../../../src/features/restore/contracts/results.ts';
+import type { ApplyResult } from '#features/restore/contracts/results.ts';
 import { apply, BACKED_UP, LATER, lab, planRoute, toContent } from '../../support/restore/apply-lab.ts';
 
 const listDatabases = (result: ApplyResult) => ('databases' in result ? result.databases : []);

@@ -2,27 +2,27 @@ import { execFileSync } from 'node:child_process';
 import { chmod, readFile, truncate, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
-import { renderDemoConfig, SECRET_VARIABLE } from '../../../src/cli/demo/network/config.ts';
-import type { RestorePlan } from '../../../src/core/restore/plan.ts';
-import { parseRestoreMark } from '../../../src/core/restore/state.ts';
-import { applyRestore } from '../../../src/features/restore/apply/apply.ts';
-import { ApplyJson, toApplyJson } from '../../../src/features/restore/apply/json.ts';
-import { dropNamedLeftoverDatabases, RemoveJson } from '../../../src/features/restore/apply/remove.ts';
-import type { ApplyRequest } from '../../../src/features/restore/contracts/target.ts';
-import { previewDatabaseRestores } from '../../../src/features/restore/kinds/dump/load/preview.ts';
+import { renderDemoConfig, SECRET_VARIABLE } from '#cli/demo/network/config.ts';
+import type { RestorePlan } from '#core/restore/plan.ts';
+import { parseRestoreMark } from '#core/restore/state.ts';
+import { applyRestore } from '#features/restore/apply/apply.ts';
+import { ApplyJson, toApplyJson } from '#features/restore/apply/json.ts';
+import { dropNamedLeftoverDatabases, RemoveJson } from '#features/restore/apply/remove.ts';
+import type { ApplyRequest } from '#features/restore/contracts/target.ts';
+import { previewDatabaseRestores } from '#features/restore/kinds/dump/load/preview.ts';
 import {
   type ApplyOptions,
   type RestoreStep,
   restorePlannedDatabases,
-} from '../../../src/features/restore/kinds/dump/load/restore.ts';
-import { undoDatabaseRestores } from '../../../src/features/restore/kinds/dump/load/undo.ts';
-import { querySwapNames } from '../../../src/features/restore/kinds/dump/plan.ts';
-import { dropLeftoverDatabases } from '../../../src/features/restore/shared/leftover-databases.ts';
-import type { ProgressEvent } from '../../../src/features/shared/context.ts';
-import { createAgeDecryption, generateAgeIdentity } from '../../../src/io/crypto/age.ts';
-import { parseConnection } from '../../../src/io/postgres/connection.ts';
-import { createStatementRunner } from '../../../src/io/postgres/sessions/statement-runner.ts';
-import { loadCheckedSet } from '../../../src/vault/verify/verified-set.ts';
+} from '#features/restore/kinds/dump/load/restore.ts';
+import { undoDatabaseRestores } from '#features/restore/kinds/dump/load/undo.ts';
+import { querySwapNames } from '#features/restore/kinds/dump/plan.ts';
+import { dropLeftoverDatabases } from '#features/restore/shared/leftover-databases.ts';
+import type { ProgressEvent } from '#features/shared/context.ts';
+import { createAgeDecryption, generateAgeIdentity } from '#io/crypto/age.ts';
+import { parseConnection } from '#io/postgres/connection.ts';
+import { createStatementRunner } from '#io/postgres/sessions/statement-runner.ts';
+import { loadCheckedSet } from '#vault/verify/verified-set.ts';
 import { loadTestContext } from '../../support/context.ts';
 import { assertMatchesSchema } from '../../support/json-result.ts';
 import { describeWithPostgres } from '../../support/postgres.ts';

@@ -1,12 +1,12 @@
 import { writeFileSync } from 'node:fs';
 import { beforeEach, describe, expect, jest, test } from '@jest/globals';
-import { toInstant } from '../../../src/core/names.ts';
-import type { NetworkPlan } from '../../../src/core/restore/network-plan.ts';
-import type { RestorePlan } from '../../../src/core/restore/plan.ts';
-import type { ApplyRequest } from '../../../src/features/restore/contracts/target.ts';
-import { sha256 } from '../../../src/io/crypto/digest.ts';
-import { LoginRefused } from '../../../src/io/postgres/errors.ts';
-import { getTakeoverKey } from '../../../src/vault/layout/layout.ts';
+import { toInstant } from '#core/names.ts';
+import type { NetworkPlan } from '#core/restore/network-plan.ts';
+import type { RestorePlan } from '#core/restore/plan.ts';
+import type { ApplyRequest } from '#features/restore/contracts/target.ts';
+import { sha256 } from '#io/crypto/digest.ts';
+import { LoginRefused } from '#io/postgres/errors.ts';
+import { getTakeoverKey } from '#vault/layout/layout.ts';
 import {
   apply,
   BACKED_UP,
@@ -22,20 +22,20 @@ import {
   toContent,
 } from '../../support/restore/apply-lab.ts';
 
-const { applyRestore, assertChoiceMatchesPlan } = await import('../../../src/features/restore/apply/apply.ts');
-const { unblockBackupsIfRestoreComplete } = await import('../../../src/features/restore/records/markers.ts');
-const { dropNamedLeftoverDatabases } = await import('../../../src/features/restore/apply/remove.ts');
-const { prepareSetJob } = await import('../../../src/features/restore/apply/set-job.ts');
-const { assertNoForeignDatabases } = await import('../../../src/features/restore/kinds/dump/load/other-node.ts');
-const { replaceClaims } = await import('../../../src/features/restore/kinds/volume/replace-claims.ts');
-const { restoreIntoNode } = await import('../../../src/features/restore/kinds/node/running-node.ts');
-const { appendSignedBackupGuardEntry } = await import('../../../src/features/restore/records/entries.ts');
-const { verifyPlannedSet } = await import('../../../src/features/restore/shared/planned-set.ts');
-const { assertRestoredPositions } = await import('../../../src/features/restore/shared/reading.ts');
-const { recordTakeover } = await import('../../../src/vault/records/takeovers.ts');
-const { VOLUME_CLAIM } = await import('../../../src/io/volumes/snapshot.ts');
-const { addAdoptionMark, readAdoptionMarks } = await import('../../../src/vault/sets/adoptions.ts');
-const { buildBackupGuardFromRestoreLog, readRestoreLog } = await import('../../../src/vault/sets/backup-guard.ts');
+const { applyRestore, assertChoiceMatchesPlan } = await import('#features/restore/apply/apply.ts');
+const { unblockBackupsIfRestoreComplete } = await import('#features/restore/records/markers.ts');
+const { dropNamedLeftoverDatabases } = await import('#features/restore/apply/remove.ts');
+const { prepareSetJob } = await import('#features/restore/apply/set-job.ts');
+const { assertNoForeignDatabases } = await import('#features/restore/kinds/dump/load/other-node.ts');
+const { replaceClaims } = await import('#features/restore/kinds/volume/replace-claims.ts');
+const { restoreIntoNode } = await import('#features/restore/kinds/node/running-node.ts');
+const { appendSignedBackupGuardEntry } = await import('#features/restore/records/entries.ts');
+const { verifyPlannedSet } = await import('#features/restore/shared/planned-set.ts');
+const { assertRestoredPositions } = await import('#features/restore/shared/reading.ts');
+const { recordTakeover } = await import('#vault/records/takeovers.ts');
+const { VOLUME_CLAIM } = await import('#io/volumes/snapshot.ts');
+const { addAdoptionMark, readAdoptionMarks } = await import('#vault/sets/adoptions.ts');
+const { buildBackupGuardFromRestoreLog, readRestoreLog } = await import('#vault/sets/backup-guard.ts');
 
 type Request = Partial<ApplyRequest>;
 type Case = [event: string, error: string, happen: () => unknown];

@@ -1,8 +1,8 @@
 import { expect, test } from '@jest/globals';
-import type { RunState } from '../../../src/features/restore/contracts/recovery.ts';
-import { requireSameCollations } from '../../../src/features/restore/kinds/volume/collations.ts';
-import { parseConnection } from '../../../src/io/postgres/connection.ts';
-import { openSession } from '../../../src/io/postgres/sessions/session.ts';
+import type { RunState } from '#features/restore/contracts/recovery.ts';
+import { requireSameCollations } from '#features/restore/kinds/volume/collations.ts';
+import { parseConnection } from '#io/postgres/connection.ts';
+import { openSession } from '#io/postgres/sessions/session.ts';
 import { startTestPostgres } from '../../support/postgres/test-server.ts';
 
 const run = { ctx: { childEnv: process.env, report: () => {} } } as unknown as RunState;

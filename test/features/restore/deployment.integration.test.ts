@@ -2,25 +2,25 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, jest, test } from '@jest/globals';
-import { NodeName } from '../../../src/core/names.ts';
-import { buildNodeControl } from '../../../src/core/restore/deployments.ts';
-import { createNotes } from '../../../src/core/restore/notes/notes.ts';
-import { Command } from '../../../src/core/restore/plan.ts';
-import type { Recovery } from '../../../src/features/restore/contracts/recovery.ts';
+import { NodeName } from '#core/names.ts';
+import { buildNodeControl } from '#core/restore/deployments.ts';
+import { createNotes } from '#core/restore/notes/notes.ts';
+import { Command } from '#core/restore/plan.ts';
+import type { Recovery } from '#features/restore/contracts/recovery.ts';
 import {
   assertDeploymentsUsable,
   checkAppsDown,
   checkDeploymentDown,
   checkDeploymentUp,
   checkServicesHealthy,
-} from '../../../src/features/restore/deployment/control.ts';
-import { listDeploymentObstacles } from '../../../src/features/restore/deployment/open.ts';
-import { createRun } from '../../../src/features/restore/run/actions.ts';
-import { describeRunningNodes } from '../../../src/features/restore/run/running.ts';
-import type { FenceConfirmation } from '../../../src/features/restore/shared/fence-statement.ts';
-import { withDependentUnits } from '../../../src/features/restore/steps/dependents.ts';
-import { runDetached } from '../../../src/io/process/command.ts';
-import { createFolderVault } from '../../../src/local/folder/folder-vault.ts';
+} from '#features/restore/deployment/control.ts';
+import { listDeploymentObstacles } from '#features/restore/deployment/open.ts';
+import { createRun } from '#features/restore/run/actions.ts';
+import { describeRunningNodes } from '#features/restore/run/running.ts';
+import type { FenceConfirmation } from '#features/restore/shared/fence-statement.ts';
+import { withDependentUnits } from '#features/restore/steps/dependents.ts';
+import { runDetached } from '#io/process/command.ts';
+import { createFolderVault } from '#local/folder/folder-vault.ts';
 import { type FakeService, startFakeEcs } from '../../fakes/ecs.ts';
 import { loadTestContext } from '../../support/context.ts';
 

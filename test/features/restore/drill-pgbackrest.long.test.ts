@@ -1,10 +1,10 @@
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
-import { generateAgeIdentity } from '../../../src/io/crypto/age.ts';
-import { readPgBackRestNeeds } from '../../../src/io/postgres/wal/needs.ts';
-import { openServerShell } from '../../../src/io/postgres/wal/server-shell.ts';
-import { generateSigningKeyFile } from '../../../src/local/keys/key-file-signer.ts';
+import { generateAgeIdentity } from '#io/crypto/age.ts';
+import { readPgBackRestNeeds } from '#io/postgres/wal/needs.ts';
+import { openServerShell } from '#io/postgres/wal/server-shell.ts';
+import { generateSigningKeyFile } from '#local/keys/key-file-signer.ts';
 import { createTempFolder } from '../../support/chain/geth.ts';
 import { runCli } from '../../support/cli/cli.ts';
 import { describeWithPrograms } from '../../support/deploy/describe.ts';

@@ -1,5 +1,5 @@
 import { expect, test } from '@jest/globals';
-import { drillSet } from '../../../src/features/restore/drill/drill-set.ts';
+import { drillSet } from '#features/restore/drill/drill-set.ts';
 import { createNotedNode } from '../../support/sets/noted-node.ts';
 
 test.each([

@@ -2,9 +2,9 @@ import { once } from 'node:events';
 import { createServer } from 'node:http';
 import { tmpdir } from 'node:os';
 import { expect, test } from '@jest/globals';
-import { runNodeSteps } from '../../../src/features/restore/drill/start-node.ts';
-import { createTimedStepRunner, type DrillStep } from '../../../src/features/restore/shared/drill-steps.ts';
-import { reserveFreePorts } from '../../../src/io/process/supervised-program.ts';
+import { runNodeSteps } from '#features/restore/drill/start-node.ts';
+import { createTimedStepRunner, type DrillStep } from '#features/restore/shared/drill-steps.ts';
+import { reserveFreePorts } from '#io/process/supervised-program.ts';
 
 const login = {
   host: '127.0.0.1',

@@ -6,21 +6,13 @@ import {
   DeduplicationJson,
   toDeduplicationJson,
   waitUntilDeduplicationWorks,
-} from '../../../src/features/restore/ledgers/canton/await-dedup.ts';
-import {
-  RestoredUsersJson,
-  restoreUsers,
-  toRestoredUsersJson,
-} from '../../../src/features/restore/ledgers/canton/users.ts';
-import { ApprovalJson, approveRestore, readPlanToApprove } from '../../../src/features/restore/plan/approve.ts';
-import {
-  ResumedBackupsJson,
-  toResumedBackupsJson,
-  unblockBackupsAfterRestore,
-} from '../../../src/features/restore/run/resume.ts';
-import type { WaitState } from '../../../src/features/restore/survey/waits.ts';
-import type { Context } from '../../../src/features/shared/context.ts';
-import { generateSigningKeyFile } from '../../../src/local/keys/key-file-signer.ts';
+} from '#features/restore/ledgers/canton/await-dedup.ts';
+import { RestoredUsersJson, restoreUsers, toRestoredUsersJson } from '#features/restore/ledgers/canton/users.ts';
+import { ApprovalJson, approveRestore, readPlanToApprove } from '#features/restore/plan/approve.ts';
+import { ResumedBackupsJson, toResumedBackupsJson, unblockBackupsAfterRestore } from '#features/restore/run/resume.ts';
+import type { WaitState } from '#features/restore/survey/waits.ts';
+import type { Context } from '#features/shared/context.ts';
+import { generateSigningKeyFile } from '#local/keys/key-file-signer.ts';
 import { addUser, createEmptyParticipant, type MockLedgerApi, startLedgerApi } from '../../fakes/canton/ledger-api.ts';
 import { runCli } from '../../support/cli/cli.ts';
 import { loadTestContext } from '../../support/context.ts';

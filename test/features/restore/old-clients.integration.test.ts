@@ -1,13 +1,13 @@
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
-import { isSetNode } from '../../../src/config/order.ts';
-import { parseConfig } from '../../../src/config/parse.ts';
+import { isSetNode } from '#config/order.ts';
+import { parseConfig } from '#config/parse.ts';
 import {
   assertNoWriters,
   describeFailedClientQueries,
   hasWriters,
   queryClientsOfReplacedInstances,
-} from '../../../src/features/restore/kinds/rds/old-clients.ts';
-import { startThrowawayPostgres, type ThrowawayPostgres } from '../../../src/io/postgres/servers/server.ts';
+} from '#features/restore/kinds/rds/old-clients.ts';
+import { startThrowawayPostgres, type ThrowawayPostgres } from '#io/postgres/servers/server.ts';
 import { describeWithPostgres } from '../../support/postgres.ts';
 import { mockSource } from '../../support/restore/replace-exports.ts';
 import { connectPostgres } from '../../support/sets/demo-network.ts';

@@ -1,5 +1,5 @@
 import { expect, test } from '@jest/globals';
-import { writeToPipe } from '../../../src/features/restore/shared/pipe.ts';
+import { writeToPipe } from '#features/restore/shared/pipe.ts';
 
 const { signal } = new AbortController();
 

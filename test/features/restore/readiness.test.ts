@@ -3,7 +3,7 @@ import {
   checkDiskSpace,
   listWarningsIfServerOlder,
   type PendingRestore,
-} from '../../../src/features/restore/kinds/dump/load/readiness.ts';
+} from '#features/restore/kinds/dump/load/readiness.ts';
 
 /** A database of a set, as far as its disk space is concerned. */
 const wanted = (

@@ -2,11 +2,11 @@ import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
-import type { RestorePlan } from '../../../src/core/restore/plan.ts';
-import { tryRecordRestore } from '../../../src/features/restore/records/record.ts';
-import { createFolderVault } from '../../../src/local/folder/folder-vault.ts';
-import { generateSigningKeyFile } from '../../../src/local/keys/key-file-signer.ts';
-import { readRestoresNewestFirst } from '../../../src/vault/records/restores.ts';
+import type { RestorePlan } from '#core/restore/plan.ts';
+import { tryRecordRestore } from '#features/restore/records/record.ts';
+import { createFolderVault } from '#local/folder/folder-vault.ts';
+import { generateSigningKeyFile } from '#local/keys/key-file-signer.ts';
+import { readRestoresNewestFirst } from '#vault/records/restores.ts';
 import { loadTestContext } from '../../support/context.ts';
 
 let folder = '';

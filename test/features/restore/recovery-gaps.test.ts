@@ -1,7 +1,7 @@
 import { expect, test } from '@jest/globals';
-import { parseConfig } from '../../../src/config/parse.ts';
-import { listRecoveryGaps } from '../../../src/features/restore/drill/recovery-gaps.ts';
-import { generateAgeIdentity } from '../../../src/io/crypto/age.ts';
+import { parseConfig } from '#config/parse.ts';
+import { listRecoveryGaps } from '#features/restore/drill/recovery-gaps.ts';
+import { generateAgeIdentity } from '#io/crypto/age.ts';
 import { createNotedNode } from '../../support/sets/noted-node.ts';
 
 const KEY = 'arn:aws:kms:eu-central-1:111111111111:key/backups';

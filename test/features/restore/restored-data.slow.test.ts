@@ -2,7 +2,7 @@ import { existsSync } from 'node:fs';
 import { mkdir, symlink, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, expect, jest, test } from '@jest/globals';
-import { TableSender } from '../../../src/io/postgres/restores/table-sender.ts';
+import { TableSender } from '#io/postgres/restores/table-sender.ts';
 import { runCli } from '../../support/cli/cli.ts';
 import { type CliFixture, runJson, startCliFixture } from '../../support/cli/fixture.ts';
 import { describeWithPostgres } from '../../support/postgres.ts';

@@ -1,18 +1,18 @@
 import { beforeEach, describe, expect, test } from '@jest/globals';
-import { Instant } from '../../../src/core/names.ts';
-import { buildRestorePlan, type RestorePlan } from '../../../src/core/restore/plan.ts';
-import { type LogWindow, toPointInTimePlan } from '../../../src/core/restore/points.ts';
-import type { FoundCopy, RdsTarget, SnapshotCopies } from '../../../src/core/restore/rds.ts';
-import type { Facts } from '../../../src/core/sets/facts.ts';
+import { Instant } from '#core/names.ts';
+import { buildRestorePlan, type RestorePlan } from '#core/restore/plan.ts';
+import { type LogWindow, toPointInTimePlan } from '#core/restore/points.ts';
+import type { FoundCopy, RdsTarget, SnapshotCopies } from '#core/restore/rds.ts';
+import type { Facts } from '#core/sets/facts.ts';
 import {
   previewSnapshotRestores,
   restoreSnapshots,
   type SnapshotRestoreOptions,
-} from '../../../src/features/restore/kinds/rds/snapshots.ts';
-import { sha256 } from '../../../src/io/crypto/digest.ts';
-import type { Protocol } from '../../../src/protocols/protocol.ts';
-import { readSnapshotReference } from '../../../src/vault/sets/snapshot-reference.ts';
-import { loadCheckedSet } from '../../../src/vault/verify/verified-set.ts';
+} from '#features/restore/kinds/rds/snapshots.ts';
+import { sha256 } from '#io/crypto/digest.ts';
+import type { Protocol } from '#protocols/protocol.ts';
+import { readSnapshotReference } from '#vault/sets/snapshot-reference.ts';
+import { loadCheckedSet } from '#vault/verify/verified-set.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
 import { buildReading, buildToyRun, createToySteps, generateKeys, toyProtocol } from '../../support/sets/toy-sets.ts';
 import { createSnapshotCaptures } from '../../support/snapshots/sets.ts';

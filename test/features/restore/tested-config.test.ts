@@ -1,8 +1,8 @@
 import { expect, test } from '@jest/globals';
-import { NetworkName, NodeName, Slot, toInstant } from '../../../src/core/names.ts';
-import type { Run } from '../../../src/features/restore/contracts/recovery.ts';
-import { readTestedConfig } from '../../../src/features/restore/loop/stored-config.ts';
-import { storeConfig } from '../../../src/vault/records/configs.ts';
+import { NetworkName, NodeName, Slot, toInstant } from '#core/names.ts';
+import type { Run } from '#features/restore/contracts/recovery.ts';
+import { readTestedConfig } from '#features/restore/loop/stored-config.ts';
+import { storeConfig } from '#vault/records/configs.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
 import { generateKeys } from '../../support/sets/toy-sets.ts';
 

@@ -1,8 +1,8 @@
 import { rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, test } from '@jest/globals';
-import { readRestoreLog } from '../../../src/vault/sets/backup-guard.ts';
-import { readOpenReplacements } from '../../../src/vault/sets/rollbacks.ts';
+import { readRestoreLog } from '#vault/sets/backup-guard.ts';
+import { readOpenReplacements } from '#vault/sets/rollbacks.ts';
 import { type DeployedNetwork, deployToFakeRds } from '../../support/restore/deployed-rds.ts';
 
 /** Restores bank/1 while the signing key is missing, as in a second account. Resolves to the new instance's name. */

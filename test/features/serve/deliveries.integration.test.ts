@@ -1,11 +1,11 @@
 import { afterEach, beforeEach, expect, jest, test } from '@jest/globals';
-import { readMembersOverview } from '../../../src/features/members/overview.ts';
-import { openOrInitializeMemberRegistry } from '../../../src/features/members/registry.ts';
-import { getWatchSeconds, judgeMembers } from '../../../src/features/members/standing.ts';
-import { createDeliveryWatch } from '../../../src/features/serve/jobs/delivery-watch.ts';
-import type { Context } from '../../../src/features/shared/context.ts';
-import { openHeartbeat } from '../../../src/features/shared/schedules/schedules.ts';
-import { updateMember } from '../../../src/vault/members/members.ts';
+import { readMembersOverview } from '#features/members/overview.ts';
+import { openOrInitializeMemberRegistry } from '#features/members/registry.ts';
+import { getWatchSeconds, judgeMembers } from '#features/members/standing.ts';
+import { createDeliveryWatch } from '#features/serve/jobs/delivery-watch.ts';
+import type { Context } from '#features/shared/context.ts';
+import { openHeartbeat } from '#features/shared/schedules/schedules.ts';
+import { updateMember } from '#vault/members/members.ts';
 import { readTestTime } from '../../support/clock.ts';
 import { type ChainSite, startChainSite } from '../../support/console/chain-site.ts';
 import { loadTestContext } from '../../support/context.ts';

@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
-import { startServedChain } from '../../../bench/support/served-chain.ts';
-import { startServedDays } from '../../../bench/support/served-days.ts';
+import { startServedChain } from '#bench/support/served-chain.ts';
+import { startServedDays } from '#bench/support/served-days.ts';
 
 type Site = Awaited<ReturnType<typeof startServedDays>>;
 let site: Site;

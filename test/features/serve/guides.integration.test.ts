@@ -1,7 +1,7 @@
 import { cpSync, rmSync } from 'node:fs';
 import { describe, expect, test } from '@jest/globals';
-import { forgetBackups } from '../../../src/features/prune/forget.ts';
-import { serveOnce } from '../../../src/features/serve/serve.ts';
+import { forgetBackups } from '#features/prune/forget.ts';
+import { serveOnce } from '#features/serve/serve.ts';
 import { NODE, type RetentionSite, type SiteConfig } from '../../support/retention/site.ts';
 import { useRetentionSites } from '../../support/retention/use-site.ts';
 

@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs';
 import { cp, mkdir, rename, rm, writeFile } from 'node:fs/promises';
 import { expect, test } from '@jest/globals';
-import { acceptVaultLoss } from '../../../src/features/restore/apply/accept-loss.ts';
+import { acceptVaultLoss } from '#features/restore/apply/accept-loss.ts';
 import { SET_NODE } from '../../support/status-folder.ts';
 import { SECOND_FOLDER, useTwoNodes } from '../../support/two-nodes.ts';
 

@@ -1,5 +1,5 @@
 import { expect, test } from '@jest/globals';
-import { describeNewAddresses } from '../../../src/protocols/multichain/new-addresses.ts';
+import { describeNewAddresses } from '#protocols/multichain/new-addresses.ts';
 import { makeNetwork } from '../../fakes/multichain/network.ts';
 import { startNode } from '../../fakes/multichain/node.ts';
 import { MINUTE_MS, openFakeSite } from '../../support/checks/site.ts';

@@ -2,10 +2,10 @@ import { mkdtemp, readdir, rm, symlink } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, test } from '@jest/globals';
-import { withOnceLock } from '../../../src/features/serve/once-lock.ts';
-import type { LoadedConfig } from '../../../src/features/shared/config.ts';
-import { findConfigStateFolders, probeStateFolder } from '../../../src/features/shared/state.ts';
-import { createLeaseHolderId } from '../../../src/local/holder.ts';
+import { withOnceLock } from '#features/serve/once-lock.ts';
+import type { LoadedConfig } from '#features/shared/config.ts';
+import { findConfigStateFolders, probeStateFolder } from '#features/shared/state.ts';
+import { createLeaseHolderId } from '#local/holder.ts';
 
 test('a second `serve --once` is refused while the first runs, but not by the lock of a killed one', async () => {
   const folder = await mkdtemp(join(tmpdir(), 'ledgerhold-test-'));

@@ -1,7 +1,7 @@
 import { expect, test } from '@jest/globals';
-import { ServeJson, toServeJson } from '../../../src/features/serve/json.ts';
-import { serveOnce, serveUntilAborted } from '../../../src/features/serve/serve.ts';
-import type { ProgressEvent } from '../../../src/features/shared/context.ts';
+import { ServeJson, toServeJson } from '#features/serve/json.ts';
+import { serveOnce, serveUntilAborted } from '#features/serve/serve.ts';
+import type { ProgressEvent } from '#features/shared/context.ts';
 import { assertMatchesSchema } from '../../support/json-result.ts';
 import { CHAIN_NODE_CONFIG, SET_NODE, useStatusFolder } from '../../support/status-folder.ts';
 

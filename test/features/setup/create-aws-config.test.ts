@@ -2,10 +2,10 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
-import { findAwsProblems } from '../../../src/config/aws/problems.ts';
-import { parseConfigForCdkDeploy } from '../../../src/config/for-deployment.ts';
-import { computeRdsSnapshotBudgets } from '../../../src/features/backup/snapshot-budget.ts';
-import { writeAwsProject } from '../../../src/features/setup/create-aws-config.ts';
+import { findAwsProblems } from '#config/aws/problems.ts';
+import { parseConfigForCdkDeploy } from '#config/for-deployment.ts';
+import { computeRdsSnapshotBudgets } from '#features/backup/snapshot-budget.ts';
+import { writeAwsProject } from '#features/setup/create-aws-config.ts';
 
 let folder: string;
 beforeEach(() => {

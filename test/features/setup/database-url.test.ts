@@ -1,6 +1,6 @@
 import { expect, test } from '@jest/globals';
-import { toDatabaseUrl } from '../../../src/features/setup/discover/databases.ts';
-import { parseConnection } from '../../../src/io/postgres/connection.ts';
+import { toDatabaseUrl } from '#features/setup/discover/databases.ts';
+import { parseConnection } from '#io/postgres/connection.ts';
 
 test.each([
   ['postgres://canton@db', { database: 'postgres', password: undefined }],

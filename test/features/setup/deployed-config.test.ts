@@ -1,6 +1,6 @@
 import { describe, expect, test } from '@jest/globals';
 import { parse } from 'yaml';
-import { setAwsRetainedInYaml } from '../../../src/features/setup/deployed-config.ts';
+import { setAwsRetainedInYaml } from '#features/setup/deployed-config.ts';
 
 const RETAINED = { bucket: 'acme-vault', keys: { vault: 'arn:aws:kms:a' }, secrets: ['arn:aws:secretsmanager:b'] };
 

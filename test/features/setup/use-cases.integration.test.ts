@@ -7,12 +7,12 @@ import { SFNClient } from '@aws-sdk/client-sfn';
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
 import { mockClient } from 'aws-sdk-client-mock';
 import { parse } from 'yaml';
-import { writeRetainedResourcesIntoConfig } from '../../../src/features/setup/adopt-retained.ts';
-import { toNewConfigJson, writeExampleProject } from '../../../src/features/setup/create-config.ts';
-import { writeStackOutputsIntoConfig } from '../../../src/features/setup/import-outputs.ts';
-import { installPostgres } from '../../../src/features/setup/install-postgres.ts';
-import * as json from '../../../src/features/setup/json.ts';
-import { selectPostgresRelease } from '../../../src/io/postgres/packages/fetch.ts';
+import { writeRetainedResourcesIntoConfig } from '#features/setup/adopt-retained.ts';
+import { toNewConfigJson, writeExampleProject } from '#features/setup/create-config.ts';
+import { writeStackOutputsIntoConfig } from '#features/setup/import-outputs.ts';
+import { installPostgres } from '#features/setup/install-postgres.ts';
+import * as json from '#features/setup/json.ts';
+import { selectPostgresRelease } from '#io/postgres/packages/fetch.ts';
 import { createTestContext, loadTestContext } from '../../support/context.ts';
 import { assertMatchesSchema } from '../../support/json-result.ts';
 

@@ -1,20 +1,20 @@
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
-import { createS3Client } from '../../../src/aws/s3/client.ts';
-import { createS3Vault } from '../../../src/aws/s3/vault.ts';
-import { toSlot } from '../../../src/core/time/schedule.ts';
-import type { Vault } from '../../../src/core/vault.ts';
+import { createS3Client } from '#aws/s3/client.ts';
+import { createS3Vault } from '#aws/s3/vault.ts';
+import { toSlot } from '#core/time/schedule.ts';
+import type { Vault } from '#core/vault.ts';
 import {
   formatVaultLocation,
   openJanitor,
   openVault,
   openWritableVault,
   parseVaultLocation,
-} from '../../../src/features/shared/vaults.ts';
-import { AsOf } from '../../../src/stores/kind.ts';
-import { listManifestSeqs, readManifest, readTombstone } from '../../../src/vault/logs/manifests.ts';
-import { endorseKey, resolveTrustedKeys } from '../../../src/vault/logs/trust.ts';
-import { expireSet } from '../../../src/vault/sets/expire.ts';
-import { verifyVault } from '../../../src/vault/verify/verify.ts';
+} from '#features/shared/vaults.ts';
+import { AsOf } from '#stores/kind.ts';
+import { listManifestSeqs, readManifest, readTombstone } from '#vault/logs/manifests.ts';
+import { endorseKey, resolveTrustedKeys } from '#vault/logs/trust.ts';
+import { expireSet } from '#vault/sets/expire.ts';
+import { verifyVault } from '#vault/verify/verify.ts';
 import { type FaultyS3, startFaultyS3 } from '../../fakes/aws/faulty-s3.ts';
 import { generateKeys, runToyBackup, toyProtocol } from '../../support/sets/toy-sets.ts';
 

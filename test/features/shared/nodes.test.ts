@@ -1,21 +1,21 @@
 import { readFileSync } from 'node:fs';
 import { describe, expect, test } from '@jest/globals';
-import { ConfigInvalid, parseConfig } from '../../../src/config/parse.ts';
-import { SecretMissing } from '../../../src/config/secrets.ts';
+import { ConfigInvalid, parseConfig } from '#config/parse.ts';
+import { SecretMissing } from '#config/secrets.ts';
 import {
   assertLocalCaptureSupported,
   describeRdsSnapshotCall,
   listSnapshotSources,
-} from '../../../src/features/backup/snapshot-sources.ts';
+} from '#features/backup/snapshot-sources.ts';
 import {
   type LoadedConfig,
   NotSupportedYet,
   requireNamedOrOnlyNode,
   selectNamedOrEnabledNodes,
   UnknownNode,
-} from '../../../src/features/shared/config.ts';
-import { buildBackupRunInput, parseSlot, prepareSetNode } from '../../../src/features/shared/nodes.ts';
-import { parseConnection } from '../../../src/io/postgres/connection.ts';
+} from '#features/shared/config.ts';
+import { buildBackupRunInput, parseSlot, prepareSetNode } from '#features/shared/nodes.ts';
+import { parseConnection } from '#io/postgres/connection.ts';
 
 const example = (name: string) =>
   readFileSync(new URL(`../../../examples/${name}/ledgerhold.yaml`, import.meta.url), 'utf8');

@@ -3,12 +3,12 @@ import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
-import { NodeName } from '../../../src/core/names.ts';
-import { withServiceStopped } from '../../../src/features/backup/capture/halts.ts';
-import { createHaltPorts, findErrorIfNodeHalted } from '../../../src/features/backup/halted-nodes.ts';
-import { loadConfig } from '../../../src/features/shared/config.ts';
-import { createStateStore, probeStateFolder } from '../../../src/features/shared/state.ts';
-import { findStateFolders } from '../../../src/local/state/state-folder.ts';
+import { NodeName } from '#core/names.ts';
+import { withServiceStopped } from '#features/backup/capture/halts.ts';
+import { createHaltPorts, findErrorIfNodeHalted } from '#features/backup/halted-nodes.ts';
+import { loadConfig } from '#features/shared/config.ts';
+import { createStateStore, probeStateFolder } from '#features/shared/state.ts';
+import { findStateFolders } from '#local/state/state-folder.ts';
 
 const CONFIG = `network: lab
 vault: { folder: ./vault }

@@ -1,7 +1,7 @@
 import { expect, test } from '@jest/globals';
-import { readChainHistory } from '../../../src/features/status/history/history.ts';
-import { HistoryJson, toHistoryJson } from '../../../src/features/status/history/json.ts';
-import { KaleidoHistoryJson, toKaleidoHistoryJson } from '../../../src/features/status/history/kaleido-json.ts';
+import { readChainHistory } from '#features/status/history/history.ts';
+import { HistoryJson, toHistoryJson } from '#features/status/history/json.ts';
+import { KaleidoHistoryJson, toKaleidoHistoryJson } from '#features/status/history/kaleido-json.ts';
 import { createHistoryRunner } from '../../support/chain/toy-history.ts';
 import { createTestVaultContext } from '../../support/context.ts';
 import { assertMatchesSchema } from '../../support/json-result.ts';

@@ -1,7 +1,7 @@
 import { expect, test } from '@jest/globals';
-import { BackupPlanJson, toBackupPlanJson } from '../../../src/features/status/plan/json.ts';
-import { planBackups } from '../../../src/features/status/plan/plan.ts';
-import { generateAgeIdentity } from '../../../src/io/crypto/age.ts';
+import { BackupPlanJson, toBackupPlanJson } from '#features/status/plan/json.ts';
+import { planBackups } from '#features/status/plan/plan.ts';
+import { generateAgeIdentity } from '#io/crypto/age.ts';
 import { assertMatchesSchema } from '../../support/json-result.ts';
 import { CHAIN_NODE_CONFIG, SET_NODE, useStatusFolder } from '../../support/status-folder.ts';
 

@@ -1,11 +1,11 @@
 import { expect, test } from '@jest/globals';
-import { createAdviceRenderer } from '../../../src/cli/render/advice.ts';
-import { formatNodeStatus } from '../../../src/cli/render/sets/status.ts';
-import { Instant, NetworkName, NodeName, Sha256 } from '../../../src/core/names.ts';
-import type { DrillRecord } from '../../../src/core/sets/drill.ts';
-import { readNodeBackupStatus } from '../../../src/features/backup/node-status.ts';
-import { toNodeStatusJson } from '../../../src/features/status/network/json.ts';
-import { recordDrill } from '../../../src/vault/sets/drills.ts';
+import { createAdviceRenderer } from '#cli/render/advice.ts';
+import { formatNodeStatus } from '#cli/render/sets/status.ts';
+import { Instant, NetworkName, NodeName, Sha256 } from '#core/names.ts';
+import type { DrillRecord } from '#core/sets/drill.ts';
+import { readNodeBackupStatus } from '#features/backup/node-status.ts';
+import { toNodeStatusJson } from '#features/status/network/json.ts';
+import { recordDrill } from '#vault/sets/drills.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
 import { generateKeys } from '../../support/sets/toy-sets.ts';
 

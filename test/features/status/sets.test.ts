@@ -1,14 +1,9 @@
 import { writeFile } from 'node:fs/promises';
 import { expect, test } from '@jest/globals';
-import { readSetDetails } from '../../../src/features/status/sets/details.ts';
-import {
-  SetDetailsJson,
-  SetListJson,
-  toSetDetailsJson,
-  toSetListJson,
-} from '../../../src/features/status/sets/json.ts';
-import { listVaultSets } from '../../../src/features/status/sets/list.ts';
-import { getManifestKey } from '../../../src/vault/layout/layout.ts';
+import { readSetDetails } from '#features/status/sets/details.ts';
+import { SetDetailsJson, SetListJson, toSetDetailsJson, toSetListJson } from '#features/status/sets/json.ts';
+import { listVaultSets } from '#features/status/sets/list.ts';
+import { getManifestKey } from '#vault/layout/layout.ts';
 import { createTestVaultContext } from '../../support/context.ts';
 import { assertMatchesSchema } from '../../support/json-result.ts';
 import { generateKeys } from '../../support/sets/toy-sets.ts';

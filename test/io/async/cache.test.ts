@@ -1,6 +1,6 @@
 import { setImmediate } from 'node:timers/promises';
 import { expect, test } from '@jest/globals';
-import { type CacheOptions, createCache } from '../../../src/io/async/cache.ts';
+import { type CacheOptions, createCache } from '#io/async/cache.ts';
 
 function createFixture(options: CacheOptions<number> = { maxAgeMs: 1000, graceMs: 1000 }) {
   const fixture = { now: 0, loads: 0, isFailing: false };

@@ -1,7 +1,7 @@
 import { once } from 'node:events';
 import { setImmediate } from 'node:timers/promises';
 import { expect, test } from '@jest/globals';
-import { mapAbortable } from '../../../src/io/async/map-concurrent.ts';
+import { mapAbortable } from '#io/async/map-concurrent.ts';
 
 test('concurrent jobs return their results in the order of their inputs', async () => {
   const work = async (turns: number) => {

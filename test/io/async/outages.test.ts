@@ -1,8 +1,8 @@
 import { AsyncResource } from 'node:async_hooks';
 import { afterEach, beforeEach, expect, jest, test } from '@jest/globals';
-import { hasWaitedWithin, retryDuringOutage, withOutageWaits } from '../../../src/io/async/outages.ts';
-import { withTimeLimit } from '../../../src/io/async/time-limit.ts';
-import { startAbortTimer } from '../../../src/local/timers.ts';
+import { hasWaitedWithin, retryDuringOutage, withOutageWaits } from '#io/async/outages.ts';
+import { withTimeLimit } from '#io/async/time-limit.ts';
+import { startAbortTimer } from '#local/timers.ts';
 
 const AWAY = Object.assign(new Error('connect ECONNREFUSED'), { code: 'ECONNREFUSED' });
 

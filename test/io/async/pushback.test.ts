@@ -1,10 +1,10 @@
 import { afterEach, beforeEach, describe, expect, jest, test } from '@jest/globals';
-import { hasWaitedWithin, withOutageWaits } from '../../../src/io/async/outages.ts';
-import { createPacer } from '../../../src/io/async/pacer.ts';
-import { markPushback, readPushback } from '../../../src/io/async/pushback.ts';
-import { PATIENCE_SECONDS, type RetryPolicy, withRetry } from '../../../src/io/async/retry.ts';
-import { withRetryLimits } from '../../../src/io/async/retry-limits.ts';
-import { withTimeLimit } from '../../../src/io/async/time-limit.ts';
+import { hasWaitedWithin, withOutageWaits } from '#io/async/outages.ts';
+import { createPacer } from '#io/async/pacer.ts';
+import { markPushback, readPushback } from '#io/async/pushback.ts';
+import { PATIENCE_SECONDS, type RetryPolicy, withRetry } from '#io/async/retry.ts';
+import { withRetryLimits } from '#io/async/retry-limits.ts';
+import { withTimeLimit } from '#io/async/time-limit.ts';
 
 const toHead = (status: number, headers: Record<string, string> = {}) => ({
   status,

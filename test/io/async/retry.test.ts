@@ -1,5 +1,5 @@
 import { expect, test } from '@jest/globals';
-import { withRetry } from '../../../src/io/async/retry.ts';
+import { withRetry } from '#io/async/retry.ts';
 
 /** Runs work that fails until attempt `succeedsAt`, and lists what happened. */
 async function listEvents(succeedsAt: number, isRetryable = true): Promise<string[]> {

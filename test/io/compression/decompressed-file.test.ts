@@ -4,8 +4,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { constants, gzipSync, zstdCompressSync } from 'node:zlib';
 import { afterAll, describe, expect, test } from '@jest/globals';
-import { openDecompressed } from '../../../src/io/compression/decompressed-file.ts';
-import { CompressionDamaged, FileUnreadable, WindowTooLarge } from '../../../src/io/system/file-errors.ts';
+import { openDecompressed } from '#io/compression/decompressed-file.ts';
+import { CompressionDamaged, FileUnreadable, WindowTooLarge } from '#io/system/file-errors.ts';
 
 const dir = mkdtempSync(join(tmpdir(), 'ledgerhold-decompressed-'));
 afterAll(() => rmSync(dir, { recursive: true }));

@@ -1,7 +1,7 @@
 import { spawnSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { describe, expect, test } from '@jest/globals';
-import { decompressLz4 } from '../../../src/io/compression/lz4.ts';
+import { decompressLz4 } from '#io/compression/lz4.ts';
 
 /** `abc`, a match of 9 bytes at a distance of 3, `!`; then a stored block. */
 const FRAME = Buffer.from('04224d18604082' + '08000000' + '3561626303001021' + '02000080' + '7879' + '00000000', 'hex');

@@ -3,7 +3,7 @@ import { mkdir, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
-import { unpackTar } from '../../../src/io/compression/unpack.ts';
+import { unpackTar } from '#io/compression/unpack.ts';
 
 let cwd = '';
 let archive: Buffer;

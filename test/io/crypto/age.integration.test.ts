@@ -11,8 +11,8 @@ import {
   InvalidIdentity,
   InvalidRecipient,
   WrongIdentity,
-} from '../../../src/io/crypto/age.ts';
-import { noEncryption } from '../../../src/io/crypto/no-encryption.ts';
+} from '#io/crypto/age.ts';
+import { noEncryption } from '#io/crypto/no-encryption.ts';
 import { collect, createSampleBytes, splitIntoChunks } from '../../support/bytes.ts';
 import { captureRejection, dumpError } from '../../support/errors.ts';
 

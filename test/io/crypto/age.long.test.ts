@@ -5,7 +5,7 @@ import {
   createAgeEncryption,
   generateAgeIdentity,
   WrongIdentity,
-} from '../../../src/io/crypto/age.ts';
+} from '#io/crypto/age.ts';
 import { collect, createSampleBytes, splitIntoChunks } from '../../support/bytes.ts';
 import { captureRejection } from '../../support/errors.ts';
 import { IS_LONG_RUN } from '../../support/seeds.ts';

@@ -3,7 +3,7 @@ import { availableParallelism } from 'node:os';
 import { Worker } from 'node:worker_threads';
 import { crc32 } from 'node:zlib';
 import { afterEach, describe, expect, jest, test } from '@jest/globals';
-import { hashPart, hashStream, tapSha256 } from '../../../src/io/crypto/hash-stream.ts';
+import { hashPart, hashStream, tapSha256 } from '#io/crypto/hash-stream.ts';
 import { collect, splitIntoChunks } from '../../support/bytes.ts';
 
 const MIB = 2 ** 20;

@@ -1,6 +1,6 @@
 import { generateKeyPairSync, type KeyObject, sign } from 'node:crypto';
 import { describe, expect, test } from '@jest/globals';
-import { computeKeyFingerprint, NotAPublicKey, verifySignature } from '../../../src/io/crypto/signatures.ts';
+import { computeKeyFingerprint, NotAPublicKey, verifySignature } from '#io/crypto/signatures.ts';
 
 const pair = () => generateKeyPairSync('ec', { namedCurve: 'prime256v1' });
 const pemOf = (key: KeyObject) => key.export({ type: 'spki', format: 'pem' }).toString();

@@ -1,12 +1,7 @@
 import { describe, expect, test } from '@jest/globals';
 import * as fc from 'fast-check';
-import { AddressRefused, OriginNotAllowed } from '../../../src/io/http/http-errors.ts';
-import {
-  classifyAddress,
-  createGuardedLookup,
-  createOriginAllowlist,
-  parseAllowedUrl,
-} from '../../../src/io/http/http-guard.ts';
+import { AddressRefused, OriginNotAllowed } from '#io/http/http-errors.ts';
+import { classifyAddress, createGuardedLookup, createOriginAllowlist, parseAllowedUrl } from '#io/http/http-guard.ts';
 
 const byte = fc.nat(255);
 

@@ -5,8 +5,8 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { gzipSync } from 'node:zlib';
 import { describe, expect, test } from '@jest/globals';
-import { createGuardedHttp, type HttpSettings } from '../../../src/io/http/http.ts';
-import { createOriginAllowlist } from '../../../src/io/http/http-guard.ts';
+import { createGuardedHttp, type HttpSettings } from '#io/http/http.ts';
+import { createOriginAllowlist } from '#io/http/http-guard.ts';
 import { captureRejection, dumpError } from '../../support/errors.ts';
 import { readRequestBody, serve, serveTcp, serveTls } from '../../support/loopback.ts';
 

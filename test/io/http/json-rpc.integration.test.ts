@@ -1,7 +1,7 @@
 import { describe, expect, test } from '@jest/globals';
-import { createGuardedHttp } from '../../../src/io/http/http.ts';
-import { createOriginAllowlist } from '../../../src/io/http/http-guard.ts';
-import { createJsonRpcClient, type RpcBatch } from '../../../src/io/http/json-rpc.ts';
+import { createGuardedHttp } from '#io/http/http.ts';
+import { createOriginAllowlist } from '#io/http/http-guard.ts';
+import { createJsonRpcClient, type RpcBatch } from '#io/http/json-rpc.ts';
 import { captureRejection, dumpError } from '../../support/errors.ts';
 import { readRequestBody, serve } from '../../support/loopback.ts';
 

@@ -2,9 +2,9 @@ import '../../support/no-pauses.ts';
 import { createHmac, generateKeyPairSync, verify } from 'node:crypto';
 import type { IncomingHttpHeaders } from 'node:http';
 import { describe, expect, test } from '@jest/globals';
-import { createGuardedHttp } from '../../../src/io/http/http.ts';
-import { createOriginAllowlist } from '../../../src/io/http/http-guard.ts';
-import { createTokenProvider, getUnsafeAuthWarning, UnsafeAuthRefused } from '../../../src/io/http/oauth.ts';
+import { createGuardedHttp } from '#io/http/http.ts';
+import { createOriginAllowlist } from '#io/http/http-guard.ts';
+import { createTokenProvider, getUnsafeAuthWarning, UnsafeAuthRefused } from '#io/http/oauth.ts';
 import { captureRejection, dumpError } from '../../support/errors.ts';
 import { readRequestBody, serve } from '../../support/loopback.ts';
 

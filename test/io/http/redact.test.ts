@@ -1,5 +1,5 @@
 import { describe, expect, test } from '@jest/globals';
-import { extractUrlSecrets, redactSecrets } from '../../../src/io/http/redact.ts';
+import { extractUrlSecrets, redactSecrets } from '#io/http/redact.ts';
 
 const KEY = 'a1B2c3D4e5F6a7b8';
 const secrets = extractUrlSecrets(`https://node.example.com/v3/${KEY}?token=tok%2Fen-of-ours&n=1`);

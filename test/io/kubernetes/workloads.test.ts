@@ -1,5 +1,5 @@
 import { expect, test } from '@jest/globals';
-import { createWorkloads } from '../../../src/io/kubernetes/workloads.ts';
+import { createWorkloads } from '#io/kubernetes/workloads.ts';
 import { createFakeCluster } from '../../fakes/kubernetes.ts';
 
 function openCluster() {

@@ -1,13 +1,13 @@
 import { describe, expect, test } from '@jest/globals';
-import { BadPostgresSource } from '../../../src/core/parsing/postgres-source.ts';
+import { BadPostgresSource } from '#core/parsing/postgres-source.ts';
 import {
   buildPasswordlessConnectionString,
   formatSourceWithoutCredentials,
   parseConnection,
   redactPassword,
-} from '../../../src/io/postgres/connection.ts';
-import { splitShellWords } from '../../../src/io/process/shell-words.ts';
-import { PostgresUrl } from '../../../src/protocols/schema/values.ts';
+} from '#io/postgres/connection.ts';
+import { splitShellWords } from '#io/process/shell-words.ts';
+import { PostgresUrl } from '#protocols/schema/values.ts';
 
 const url = 'postgres://me%40home:p%40ss%3Aword@db.internal:6543/my%20shop';
 

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { gzipSync } from 'node:zlib';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
-import { readDumpRows } from '../../../src/io/postgres/dumped-rows.ts';
+import { readDumpRows } from '#io/postgres/dumped-rows.ts';
 import { captureRejection } from '../../support/errors.ts';
 
 const environment = process.env;

@@ -1,11 +1,11 @@
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import pLimit from 'p-limit';
-import { Sha256 } from '../../../src/core/names.ts';
-import type { PostgresSource } from '../../../src/io/postgres/connection.ts';
-import { dumpDatabase } from '../../../src/io/postgres/dumps/dump.ts';
-import { openDumpForRestore, restoreOpenedDump } from '../../../src/io/postgres/restore.ts';
-import { openDatabaseServer } from '../../../src/io/postgres/servers/database-server.ts';
-import type { ThrowawayPostgres } from '../../../src/io/postgres/servers/server.ts';
+import { Sha256 } from '#core/names.ts';
+import type { PostgresSource } from '#io/postgres/connection.ts';
+import { dumpDatabase } from '#io/postgres/dumps/dump.ts';
+import { openDumpForRestore, restoreOpenedDump } from '#io/postgres/restore.ts';
+import { openDatabaseServer } from '#io/postgres/servers/database-server.ts';
+import type { ThrowawayPostgres } from '#io/postgres/servers/server.ts';
 import {
   createFeatureDatabase,
   type FeatureServer,

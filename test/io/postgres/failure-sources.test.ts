@@ -1,7 +1,7 @@
 import { expect, test } from '@jest/globals';
-import { getCause } from '../../../src/core/checks/results.ts';
-import { parseConnection } from '../../../src/io/postgres/connection.ts';
-import { createClassifiedPostgresError } from '../../../src/io/postgres/failures.ts';
+import { getCause } from '#core/checks/results.ts';
+import { parseConnection } from '#io/postgres/connection.ts';
+import { createClassifiedPostgresError } from '#io/postgres/failures.ts';
 
 const findCause = (stderr: string, path: string) =>
   getCause(createClassifiedPostgresError(stderr, parseConnection({ url: `postgres://${path}` })));

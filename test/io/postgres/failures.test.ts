@@ -1,8 +1,8 @@
 import { expect, test } from '@jest/globals';
-import { parseConnection } from '../../../src/io/postgres/connection.ts';
-import { ObjectRefused } from '../../../src/io/postgres/errors.ts';
-import { createClassifiedPostgresError, createToolError } from '../../../src/io/postgres/failures.ts';
-import { classifyTestError } from '../../../src/vault/sets/test-outcome.ts';
+import { parseConnection } from '#io/postgres/connection.ts';
+import { ObjectRefused } from '#io/postgres/errors.ts';
+import { createClassifiedPostgresError, createToolError } from '#io/postgres/failures.ts';
+import { classifyTestError } from '#vault/sets/test-outcome.ts';
 
 const connection = parseConnection({ url: 'postgres://node:hush@db/app?sslmode=require' });
 

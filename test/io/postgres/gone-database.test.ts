@@ -1,7 +1,7 @@
 import { expect, test } from '@jest/globals';
-import { defineError } from '../../../src/core/errors.ts';
-import { parseConnection } from '../../../src/io/postgres/connection.ts';
-import { createClassifiedPostgresError, isDatabaseGone } from '../../../src/io/postgres/failures.ts';
+import { defineError } from '#core/errors.ts';
+import { parseConnection } from '#io/postgres/connection.ts';
+import { createClassifiedPostgresError, isDatabaseGone } from '#io/postgres/failures.ts';
 
 const connection = parseConnection({ url: 'postgres://canton@127.0.0.1:1/participant' });
 const PSQL = 'psql: error: connection to server at "127.0.0.1", port 1 failed:';

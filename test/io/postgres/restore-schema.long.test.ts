@@ -1,7 +1,7 @@
 import { execFileSync } from 'node:child_process';
 import { join } from 'node:path';
 import { expect, test } from '@jest/globals';
-import { CUSTOM_DUMP } from '../../../src/io/postgres/dumps/dump.ts';
+import { CUSTOM_DUMP } from '#io/postgres/dumps/dump.ts';
 import { splitIntoChunks } from '../../support/bytes.ts';
 import { restoreDump } from '../../support/postgres/restore-dump.ts';
 import { startTestPostgres } from '../../support/postgres/test-server.ts';

@@ -4,12 +4,12 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import type pg from 'pg';
-import { isMissingRequiredObject, type LeftOut } from '../../../src/core/restore/left-out.ts';
-import { parseConnection } from '../../../src/io/postgres/connection.ts';
-import { openDumpForRestore, restoreOpenedDump } from '../../../src/io/postgres/restore.ts';
-import { openDatabaseServer } from '../../../src/io/postgres/servers/database-server.ts';
-import type { ThrowawayPostgres } from '../../../src/io/postgres/servers/server.ts';
-import { openSnapshot } from '../../../src/io/postgres/sessions/snapshot.ts';
+import { isMissingRequiredObject, type LeftOut } from '#core/restore/left-out.ts';
+import { parseConnection } from '#io/postgres/connection.ts';
+import { openDumpForRestore, restoreOpenedDump } from '#io/postgres/restore.ts';
+import { openDatabaseServer } from '#io/postgres/servers/database-server.ts';
+import type { ThrowawayPostgres } from '#io/postgres/servers/server.ts';
+import { openSnapshot } from '#io/postgres/sessions/snapshot.ts';
 import {
   createFeatureDatabase,
   type FeatureServer,

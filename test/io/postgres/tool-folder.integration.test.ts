@@ -2,9 +2,9 @@ import { chmod, mkdir, mkdtemp, rm, symlink, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
-import { selectArchiveReader } from '../../../src/io/postgres/dumped-rows.ts';
-import { selectOldestCompatibleToolFolder } from '../../../src/io/postgres/dumps/tool.ts';
-import { listToolFolders, requireToolFolder, type ToolFolder } from '../../../src/io/postgres/tool-folder.ts';
+import { selectArchiveReader } from '#io/postgres/dumped-rows.ts';
+import { selectOldestCompatibleToolFolder } from '#io/postgres/dumps/tool.ts';
+import { listToolFolders, requireToolFolder, type ToolFolder } from '#io/postgres/tool-folder.ts';
 
 const named = (major: number, given = false): ToolFolder => ({
   folder: `/tools/${major}`,

@@ -1,6 +1,6 @@
 import { tmpdir } from 'node:os';
 import { describe, expect, test } from '@jest/globals';
-import { runDetachedCommandOrThrow } from '../../../src/io/process/command.ts';
+import { runDetachedCommandOrThrow } from '#io/process/command.ts';
 
 const place = { cwd: tmpdir(), env: { PATH: process.env['PATH'], GIVEN: 'yes' } };
 

@@ -2,7 +2,7 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { describe, expect, test } from '@jest/globals';
-import { openBufferedNamedPipe } from '../../../src/io/process/large-pipe.ts';
+import { openBufferedNamedPipe } from '#io/process/large-pipe.ts';
 
 async function writer(script: string) {
   const pipe = await openBufferedNamedPipe();

@@ -1,5 +1,5 @@
 import { expect, test } from '@jest/globals';
-import { runProgram } from '../../../src/io/process/program.ts';
+import { runProgram } from '#io/process/program.ts';
 
 const environment = { PATH: '/usr/bin:/bin' };
 

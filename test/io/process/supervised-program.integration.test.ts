@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { type AddressInfo, createServer } from 'node:net';
 import { join } from 'node:path';
 import { expect, test } from '@jest/globals';
-import { reserveFreePorts, startSupervisedProgram } from '../../../src/io/process/supervised-program.ts';
+import { reserveFreePorts, startSupervisedProgram } from '#io/process/supervised-program.ts';
 import { listProcesses, pollUntilDefined } from '../../support/processes.ts';
 
 /** The seconds have our process id in them: other runs on this machine start the same programs. */

@@ -1,6 +1,6 @@
 import { markAsUntransferable } from 'node:worker_threads';
 import { expect, test } from '@jest/globals';
-import { freeChunksAfterUse } from '../../../src/io/streams/chunks.ts';
+import { freeChunksAfterUse } from '#io/streams/chunks.ts';
 
 async function readAndFree(chunk: Uint8Array): Promise<void> {
   await Array.fromAsync(freeChunksAfterUse(ReadableStream.from([chunk])));

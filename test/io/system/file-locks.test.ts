@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
-import { isLocked } from '../../../src/io/system/file-locks.ts';
+import { isLocked } from '#io/system/file-locks.ts';
 import { describeOnLinux } from '../../support/platform.ts';
 
 let folder = '';

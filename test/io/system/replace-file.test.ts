@@ -5,7 +5,7 @@ import { afterEach, beforeEach, expect, jest, test } from '@jest/globals';
 
 const fsyncSync = jest.fn(fs.fsyncSync);
 jest.unstable_mockModule('node:fs', () => ({ ...fs, fsyncSync }));
-const { writeFileAtomically, writeFileAtomicallySync } = await import('../../../src/io/system/replace-file.ts');
+const { writeFileAtomically, writeFileAtomicallySync } = await import('#io/system/replace-file.ts');
 
 let folder: string;
 let file: string;

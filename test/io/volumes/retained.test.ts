@@ -1,12 +1,12 @@
 import { expect, test } from '@jest/globals';
-import { listWithRetained } from '../../../src/core/sets/volumes.ts';
-import { RETAINED_LABEL, removeSnapshot } from '../../../src/io/volumes/contents.ts';
-import { KubectlFailed } from '../../../src/io/volumes/errors.ts';
-import type { Kubectl } from '../../../src/io/volumes/kubectl.ts';
-import { assertClaimCanBeSnapshotted } from '../../../src/io/volumes/preflight.ts';
-import { prepareClaimReplacement } from '../../../src/io/volumes/replace-claim.ts';
-import { listRetainedContents } from '../../../src/io/volumes/retained.ts';
-import { findClaimOperator, type RestoringClaim } from '../../../src/io/volumes/snapshot.ts';
+import { listWithRetained } from '#core/sets/volumes.ts';
+import { RETAINED_LABEL, removeSnapshot } from '#io/volumes/contents.ts';
+import { KubectlFailed } from '#io/volumes/errors.ts';
+import type { Kubectl } from '#io/volumes/kubectl.ts';
+import { assertClaimCanBeSnapshotted } from '#io/volumes/preflight.ts';
+import { prepareClaimReplacement } from '#io/volumes/replace-claim.ts';
+import { listRetainedContents } from '#io/volumes/retained.ts';
+import { findClaimOperator, type RestoringClaim } from '#io/volumes/snapshot.ts';
 
 const WANTED = {
   kind: 'PersistentVolumeClaim',

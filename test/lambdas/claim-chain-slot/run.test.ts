@@ -1,10 +1,10 @@
 import { describe, expect, test } from '@jest/globals';
-import { run } from '../../../lambdas/claim-chain-slot/run.ts';
-import { ChainRunRequest, FILES_PER_RUN } from '../../../src/core/chain/chain.ts';
-import type { ChainSettings, ChainTick } from '../../../src/core/chain/settings.ts';
-import { NetworkName } from '../../../src/core/names.ts';
-import type { Vault } from '../../../src/core/vault.ts';
-import { updateChainSettings } from '../../../src/vault/chain/settings.ts';
+import { ChainRunRequest, FILES_PER_RUN } from '#core/chain/chain.ts';
+import type { ChainSettings, ChainTick } from '#core/chain/settings.ts';
+import { NetworkName } from '#core/names.ts';
+import type { Vault } from '#core/vault.ts';
+import { run } from '#lambdas/claim-chain-slot/run.ts';
+import { updateChainSettings } from '#vault/chain/settings.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
 import { createHistoryFixture } from '../../support/chain/toy-history.ts';
 

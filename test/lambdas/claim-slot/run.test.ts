@@ -1,8 +1,8 @@
 import { describe, expect, test } from '@jest/globals';
-import { run as claimSlot } from '../../../lambdas/claim-slot/run.ts';
-import type { RunRequest } from '../../../src/core/sets/run.ts';
-import { toRecordedSchedule } from '../../../src/core/time/recorded-schedule.ts';
-import { readLatestLease } from '../../../src/vault/records/leases.ts';
+import type { RunRequest } from '#core/sets/run.ts';
+import { toRecordedSchedule } from '#core/time/recorded-schedule.ts';
+import { run as claimSlot } from '#lambdas/claim-slot/run.ts';
+import { readLatestLease } from '#vault/records/leases.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
 import { buildToyRun } from '../../support/sets/toy-sets.ts';
 

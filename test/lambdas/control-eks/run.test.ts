@@ -1,7 +1,7 @@
 import { expect, test } from '@jest/globals';
-import { run } from '../../../lambdas/control-eks/run.ts';
-import type { EksRequest } from '../../../src/core/restore/eks-function.ts';
-import { ClusterUnavailable } from '../../../src/core/restore/workloads.ts';
+import type { EksRequest } from '#core/restore/eks-function.ts';
+import { ClusterUnavailable } from '#core/restore/workloads.ts';
+import { run } from '#lambdas/control-eks/run.ts';
 
 const deployed = { cluster: 'ledger', namespace: 'validator', deployments: ['participant'] };
 const describeCluster = () => Promise.reject(new ClusterUnavailable('EKS does not answer', 'Add an endpoint.'));

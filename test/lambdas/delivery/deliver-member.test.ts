@@ -1,6 +1,6 @@
 import { describe, expect, test } from '@jest/globals';
-import { MemberUnavailable } from '../../../src/core/members/delivery.ts';
-import { readMember } from '../../../src/vault/members/members.ts';
+import { MemberUnavailable } from '#core/members/delivery.ts';
+import { readMember } from '#vault/members/members.ts';
 import { createDeployedDelivery } from '../../support/members/deployed-delivery.ts';
 
 const bytes = (text: string) => Buffer.from(text);

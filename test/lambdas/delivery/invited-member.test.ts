@@ -1,6 +1,6 @@
 import { expect, test } from '@jest/globals';
-import { readMember } from '../../../src/vault/members/members.ts';
-import { verifyMemberVersions } from '../../../src/vault/members/verify-registry.ts';
+import { readMember } from '#vault/members/members.ts';
+import { verifyMemberVersions } from '#vault/members/verify-registry.ts';
 import { createDeployedDelivery } from '../../support/members/deployed-delivery.ts';
 
 const NO_BUCKET = { name: 'NO_SUCH_BUCKET', message: 'there is no bucket', remedy: 'Create it.' };

@@ -1,5 +1,5 @@
 import { expect, test } from '@jest/globals';
-import { MessageTopicUnavailable } from '../../../src/aws/deployment/messages.ts';
+import { MessageTopicUnavailable } from '#aws/deployment/messages.ts';
 import { createDeployedDelivery } from '../../support/members/deployed-delivery.ts';
 
 async function startDeliveries(...members: string[]) {

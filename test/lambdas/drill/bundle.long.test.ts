@@ -5,8 +5,8 @@ import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { promisify } from 'node:util';
 import { afterAll, expect, test } from '@jest/globals';
-import { ensureStepBundleFolder } from '../../../lib/bundle-step.ts';
-import { parseConnection } from '../../../src/io/postgres/connection.ts';
+import { parseConnection } from '#io/postgres/connection.ts';
+import { ensureStepBundleFolder } from '#lib/bundle-step.ts';
 import { startTestPostgres } from '../../support/postgres/test-server.ts';
 import { describeWithPostgres } from '../../support/postgres.ts';
 

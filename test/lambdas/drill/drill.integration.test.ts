@@ -1,8 +1,8 @@
 import { beforeEach, describe, expect, test } from '@jest/globals';
-import { NetworkName, NodeName, toInstant } from '../../../src/core/names.ts';
-import { createLocalWorkflowRuntime } from '../../../src/features/backup/runtime/runtime.ts';
-import { storeConfig } from '../../../src/vault/records/configs.ts';
-import { readActiveHolds } from '../../../src/vault/sets/holds.ts';
+import { NetworkName, NodeName, toInstant } from '#core/names.ts';
+import { createLocalWorkflowRuntime } from '#features/backup/runtime/runtime.ts';
+import { storeConfig } from '#vault/records/configs.ts';
+import { readActiveHolds } from '#vault/sets/holds.ts';
 import { createDrillFixture, DRILL_SUBNET, type DrillFixture } from '../../support/drills/fixture.ts';
 import { keys } from '../../support/snapshots/copies.ts';
 import { loadBuiltWorkflow } from '../../support/workflows.ts';

@@ -1,7 +1,7 @@
 import { describe, expect, test } from '@jest/globals';
-import type { ByteFilter } from '../../../src/core/ports.ts';
-import { findDecidingStep, listUnopenedComponents } from '../../../src/core/sets/drill.ts';
-import type { Reading } from '../../../src/core/sets/positions.ts';
+import type { ByteFilter } from '#core/ports.ts';
+import { findDecidingStep, listUnopenedComponents } from '#core/sets/drill.ts';
+import type { Reading } from '#core/sets/positions.ts';
 import { backUpWithFiles, createBackupKmsMock } from '../../support/drills/files.ts';
 import { createDrillFixture, type DrillFixture } from '../../support/drills/fixture.ts';
 import { healthy, whole } from '../../support/sets/toy-sets.ts';

@@ -1,7 +1,7 @@
 import { beforeEach, describe, expect, test } from '@jest/globals';
-import { resolveTrustedKeys } from '../../../src/vault/logs/trust.ts';
-import { readEvidence } from '../../../src/vault/records/evidence.ts';
-import { findUnpassedOlderTest, omitOlderFailures } from '../../../src/vault/sets/older-tests.ts';
+import { resolveTrustedKeys } from '#vault/logs/trust.ts';
+import { readEvidence } from '#vault/records/evidence.ts';
+import { findUnpassedOlderTest, omitOlderFailures } from '#vault/sets/older-tests.ts';
 import { createDrillFixture, type DrillFixture } from '../../support/drills/fixture.ts';
 import { keys } from '../../support/snapshots/copies.ts';
 

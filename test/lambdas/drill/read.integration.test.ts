@@ -1,9 +1,9 @@
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
-import { drillRead } from '../../../lambdas/drill-read/contract.ts';
-import { run } from '../../../lambdas/drill-read/run.ts';
-import { ContractBroken, parseStepInput, parseStepOutput } from '../../../src/core/step.ts';
-import { parseConnection } from '../../../src/io/postgres/connection.ts';
-import { startThrowawayPostgres, type ThrowawayPostgres } from '../../../src/io/postgres/servers/server.ts';
+import { ContractBroken, parseStepInput, parseStepOutput } from '#core/step.ts';
+import { parseConnection } from '#io/postgres/connection.ts';
+import { startThrowawayPostgres, type ThrowawayPostgres } from '#io/postgres/servers/server.ts';
+import { drillRead } from '#lambdas/drill-read/contract.ts';
+import { run } from '#lambdas/drill-read/run.ts';
 import { describeWithPostgres } from '../../support/postgres.ts';
 import { connectPostgres } from '../../support/sets/demo-network.ts';
 

@@ -1,12 +1,12 @@
 import { randomUUID } from 'node:crypto';
 import { expect, test } from '@jest/globals';
-import { type AlarmSite, explainAlarm } from '../../../lambdas/explain-alarm/contract.ts';
-import { run } from '../../../lambdas/explain-alarm/run.ts';
-import { CopiesLost } from '../../../lambdas/watch-copies/contract.ts';
-import { LogUnavailable } from '../../../src/aws/deployment/logs.ts';
-import { MessageTopicUnavailable } from '../../../src/aws/deployment/messages.ts';
-import type { Execution } from '../../../src/core/aws/executions.ts';
-import type { Message } from '../../../src/core/checks/messages.ts';
+import { LogUnavailable } from '#aws/deployment/logs.ts';
+import { MessageTopicUnavailable } from '#aws/deployment/messages.ts';
+import type { Execution } from '#core/aws/executions.ts';
+import type { Message } from '#core/checks/messages.ts';
+import { type AlarmSite, explainAlarm } from '#lambdas/explain-alarm/contract.ts';
+import { run } from '#lambdas/explain-alarm/run.ts';
+import { CopiesLost } from '#lambdas/watch-copies/contract.ts';
 import { buildAlarmEvent } from '../../support/alarms/alarm-event.ts';
 
 const HOUR_MS = 3_600_000;

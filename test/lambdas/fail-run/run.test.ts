@@ -1,9 +1,9 @@
 import { expect, test } from '@jest/globals';
-import { run as claimSlot } from '../../../lambdas/claim-slot/run.ts';
-import { run as failRun } from '../../../lambdas/fail-run/run.ts';
-import { appendRemedy } from '../../../src/core/aws/executions.ts';
-import { Fence } from '../../../src/core/names.ts';
-import { readLatestLease } from '../../../src/vault/records/leases.ts';
+import { appendRemedy } from '#core/aws/executions.ts';
+import { Fence } from '#core/names.ts';
+import { run as claimSlot } from '#lambdas/claim-slot/run.ts';
+import { run as failRun } from '#lambdas/fail-run/run.ts';
+import { readLatestLease } from '#vault/records/leases.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
 import { buildToyRun } from '../../support/sets/toy-sets.ts';
 

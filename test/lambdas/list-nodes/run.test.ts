@@ -1,5 +1,5 @@
 import { expect, test } from '@jest/globals';
-import { run } from '../../../lambdas/list-nodes/run.ts';
+import { run } from '#lambdas/list-nodes/run.ts';
 import { useStatusFolder } from '../../support/status-folder.ts';
 
 const folder = useStatusFolder();

@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto';
 import { describe, expect, test } from '@jest/globals';
-import { putSigned } from '../../../src/vault/logs/documents.ts';
+import { putSigned } from '#vault/logs/documents.ts';
 import { BANK_A, createApiFixture, OPERATOR, STRANGER } from '../../support/members/api-fixture.ts';
 import { sharedToySigner, ToyHistory } from '../../support/members/toy-deliveries.ts';
 

@@ -1,5 +1,5 @@
 import { describe, expect, test } from '@jest/globals';
-import { updateMember } from '../../../src/vault/members/members.ts';
+import { updateMember } from '#vault/members/members.ts';
 import { BANK_A, createApiFixture, getOperatorRegistry, PASSED_CHECK } from '../../support/members/api-fixture.ts';
 
 const BUCKET = { bucket: 'bank-a-ledgers', region: 'eu-west-1' };

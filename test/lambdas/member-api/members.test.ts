@@ -1,5 +1,5 @@
 import { describe, expect, test } from '@jest/globals';
-import { readMemberVersions, updateMember } from '../../../src/vault/members/members.ts';
+import { readMemberVersions, updateMember } from '#vault/members/members.ts';
 import {
   BANK_A,
   BANK_B,

@@ -1,10 +1,10 @@
 import { describe, expect, test } from '@jest/globals';
-import { StoredSettings } from '../../../src/core/chain/settings.ts';
-import { Fence, NodeName, Slot } from '../../../src/core/names.ts';
-import { getAgreementKey, getSettingsKey } from '../../../src/vault/layout/layout.ts';
-import { putDocumentIfAbsent } from '../../../src/vault/logs/documents.ts';
-import { HISTORY } from '../../../src/vault/logs/manifest-log.ts';
-import { claimSlotLease } from '../../../src/vault/records/leases.ts';
+import { StoredSettings } from '#core/chain/settings.ts';
+import { Fence, NodeName, Slot } from '#core/names.ts';
+import { getAgreementKey, getSettingsKey } from '#vault/layout/layout.ts';
+import { putDocumentIfAbsent } from '#vault/logs/documents.ts';
+import { HISTORY } from '#vault/logs/manifest-log.ts';
+import { claimSlotLease } from '#vault/records/leases.ts';
 import { BANK_A, createApiFixture, OPERATOR, STRANGER } from '../../support/members/api-fixture.ts';
 import { ToyHistory } from '../../support/members/toy-deliveries.ts';
 

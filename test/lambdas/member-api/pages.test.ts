@@ -1,10 +1,10 @@
 import { createPublicKey, verify } from 'node:crypto';
 import { describe, expect, test } from '@jest/globals';
-import { Instant } from '../../../src/core/names.ts';
-import { sha256 } from '../../../src/io/crypto/digest.ts';
-import { appendReceipt, readDeliveredState } from '../../../src/vault/members/deliveries.ts';
-import { readMember, updateMember } from '../../../src/vault/members/members.ts';
-import { appendReadBack, loadNewestReadBack, type ReadBackResult } from '../../../src/vault/members/read-backs.ts';
+import { Instant } from '#core/names.ts';
+import { sha256 } from '#io/crypto/digest.ts';
+import { appendReceipt, readDeliveredState } from '#vault/members/deliveries.ts';
+import { readMember, updateMember } from '#vault/members/members.ts';
+import { appendReadBack, loadNewestReadBack, type ReadBackResult } from '#vault/members/read-backs.ts';
 import { BANK_A, BANK_B, createApiFixture } from '../../support/members/api-fixture.ts';
 import { sharedToySigner, ToyHistory } from '../../support/members/toy-deliveries.ts';
 import { generateKeys } from '../../support/sets/toy-sets.ts';

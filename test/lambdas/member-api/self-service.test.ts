@@ -1,10 +1,10 @@
 import { expect, test } from '@jest/globals';
-import { findStoppingFault } from '../../../src/core/members/alarms.ts';
-import { toInstant } from '../../../src/core/names.ts';
-import type { ChainSource } from '../../../src/protocols/ethereum/nodes/chain-source.ts';
-import { storeGenesisIfChanged } from '../../../src/vault/chain/genesis.ts';
-import { readChainManifestsNewestFirst } from '../../../src/vault/chain/newest-history.ts';
-import { updateMember } from '../../../src/vault/members/members.ts';
+import { findStoppingFault } from '#core/members/alarms.ts';
+import { toInstant } from '#core/names.ts';
+import type { ChainSource } from '#protocols/ethereum/nodes/chain-source.ts';
+import { storeGenesisIfChanged } from '#vault/chain/genesis.ts';
+import { readChainManifestsNewestFirst } from '#vault/chain/newest-history.ts';
+import { updateMember } from '#vault/members/members.ts';
 import {
   BANK_A,
   BANK_B,

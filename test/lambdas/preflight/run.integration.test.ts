@@ -1,10 +1,10 @@
 import type { DBInstance } from '@aws-sdk/client-rds';
 import { describe, expect, test } from '@jest/globals';
-import { run } from '../../../lambdas/preflight/run.ts';
-import { getSnapshotSourcesByNode } from '../../../lib/sets/preflight.ts';
-import { fetchSnapshotQuotas } from '../../../src/aws/snapshots/quotas.ts';
-import { requireUsableSource } from '../../../src/aws/snapshots/source.ts';
-import type { RdsAddress } from '../../../src/core/snapshots/snapshots.ts';
+import { fetchSnapshotQuotas } from '#aws/snapshots/quotas.ts';
+import { requireUsableSource } from '#aws/snapshots/source.ts';
+import type { RdsAddress } from '#core/snapshots/snapshots.ts';
+import { run } from '#lambdas/preflight/run.ts';
+import { getSnapshotSourcesByNode } from '#lib/sets/preflight.ts';
 import { createFakeRds } from '../../fakes/snapshots/rds.ts';
 import { holdStatus } from '../../fakes/snapshots/state.ts';
 import { buildToyRun } from '../../support/sets/toy-sets.ts';

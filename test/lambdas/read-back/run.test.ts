@@ -1,7 +1,7 @@
 import { expect, test } from '@jest/globals';
-import { run } from '../../../lambdas/read-back/run.ts';
-import { readAuditRecord } from '../../../src/vault/audit/records.ts';
-import { copyMissingVaultObjects } from '../../../src/vault/copies/copy-vault.ts';
+import { run } from '#lambdas/read-back/run.ts';
+import { readAuditRecord } from '#vault/audit/records.ts';
+import { copyMissingVaultObjects } from '#vault/copies/copy-vault.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
 import { generateKeys, runToyBackup } from '../../support/sets/toy-sets.ts';
 

@@ -1,7 +1,7 @@
 import { expect, test } from '@jest/globals';
-import { run } from '../../../lambdas/renew-locks/run.ts';
-import { DEFAULT_LOCK, type LockPolicy, type RenewLocks } from '../../../src/core/storage/object-lock.ts';
-import { isVaultKey } from '../../../src/vault/files/uncited.ts';
+import { DEFAULT_LOCK, type LockPolicy, type RenewLocks } from '#core/storage/object-lock.ts';
+import { run } from '#lambdas/renew-locks/run.ts';
+import { isVaultKey } from '#vault/files/uncited.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
 
 const at = (hour: number) => new Date(Date.UTC(2026, 10, 1, hour));

@@ -1,10 +1,10 @@
 import { expect, test } from '@jest/globals';
-import { run as listNodes } from '../../../lambdas/list-nodes/run.ts';
-import { retainNode } from '../../../lambdas/retain-node/contract.ts';
-import { run } from '../../../lambdas/retain-node/run.ts';
-import { NodeName } from '../../../src/core/names.ts';
-import type { ManagedSnapshot } from '../../../src/core/snapshots/janitor.ts';
-import { parseStepOutput } from '../../../src/core/step.ts';
+import { NodeName } from '#core/names.ts';
+import type { ManagedSnapshot } from '#core/snapshots/janitor.ts';
+import { parseStepOutput } from '#core/step.ts';
+import { run as listNodes } from '#lambdas/list-nodes/run.ts';
+import { retainNode } from '#lambdas/retain-node/contract.ts';
+import { run } from '#lambdas/retain-node/run.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
 import { generateKeys, runToyBackup, toyProtocol } from '../../support/sets/toy-sets.ts';
 

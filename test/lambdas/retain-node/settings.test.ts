@@ -1,17 +1,17 @@
 /** Each setting of both accounts' functions, from their environment to the files that are left. */
 
 import { describe, expect, test } from '@jest/globals';
-import type { CopyRetention } from '../../../lambdas/prune-copies/contract.ts';
-import { FORGOTTEN_TEXT } from '../../../src/core/decision/keep-reasons.ts';
-import { HISTORY_GAP_FOUND, POLICY_WAITS } from '../../../src/core/sets/retention-state.ts';
-import { VaultUnavailable } from '../../../src/core/vault.ts';
-import { createInspector } from '../../../src/vault/checks/inspect.ts';
-import type { VaultCheckPorts } from '../../../src/vault/checks/ports.ts';
-import { retentionWaitCheck } from '../../../src/vault/checks/retention.ts';
-import { requireSetBySelector } from '../../../src/vault/logs/manifests.ts';
-import { resolveTrustedKeys } from '../../../src/vault/logs/trust.ts';
-import { expireSet } from '../../../src/vault/sets/expire.ts';
-import { computeVaultDigest } from '../../../src/vault/sets/summary.ts';
+import { FORGOTTEN_TEXT } from '#core/decision/keep-reasons.ts';
+import { HISTORY_GAP_FOUND, POLICY_WAITS } from '#core/sets/retention-state.ts';
+import { VaultUnavailable } from '#core/vault.ts';
+import type { CopyRetention } from '#lambdas/prune-copies/contract.ts';
+import { createInspector } from '#vault/checks/inspect.ts';
+import type { VaultCheckPorts } from '#vault/checks/ports.ts';
+import { retentionWaitCheck } from '#vault/checks/retention.ts';
+import { requireSetBySelector } from '#vault/logs/manifests.ts';
+import { resolveTrustedKeys } from '#vault/logs/trust.ts';
+import { expireSet } from '#vault/sets/expire.ts';
+import { computeVaultDigest } from '#vault/sets/summary.ts';
 import {
   createAccounts,
   denyWrites,

@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { expect, jest, test } from '@jest/globals';
-import { createLambdaExecutionsClient, STEP_LIMITS } from '../../../src/aws/deployment/executions.ts';
+import { createLambdaExecutionsClient, STEP_LIMITS } from '#aws/deployment/executions.ts';
 import { createHistoryFixture } from '../../support/chain/toy-history.ts';
 
 const MACHINE = 'arn:aws:states:eu-central-1:111111111111:stateMachine:ledgerhold-acme_Deliveries';

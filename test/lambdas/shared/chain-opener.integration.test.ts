@@ -1,8 +1,8 @@
 import { GetSecretValueCommand, SecretsManagerClient } from '@aws-sdk/client-secrets-manager';
 import { describe, expect, test } from '@jest/globals';
 import { mockClient } from 'aws-sdk-client-mock';
-import { createChainOpener } from '../../../lambdas/shared/chain-opener.ts';
-import type { DeployedChain } from '../../../lambdas/shared/deployed-chain.ts';
+import { createChainOpener } from '#lambdas/shared/chain-opener.ts';
+import type { DeployedChain } from '#lambdas/shared/deployed-chain.ts';
 import { startFakeEthereumNode } from '../../fakes/chain/ethereum-node.ts';
 import { buildToyChain } from '../../support/chain/toy-chain.ts';
 import { buildBranch } from '../../support/chain/toy-network.ts';

@@ -1,11 +1,11 @@
 import { ECSClient } from '@aws-sdk/client-ecs';
 import { GetSecretValueCommand } from '@aws-sdk/client-secrets-manager';
 import { afterEach, expect, jest, test } from '@jest/globals';
-import { captureComponentOverHttp } from '../../../lambdas/start-capture/fetched.ts';
-import { createRdsClient } from '../../../src/aws/snapshots/client.ts';
-import type { CaptureOrder } from '../../../src/core/ports.ts';
-import { noEncryption } from '../../../src/io/crypto/no-encryption.ts';
-import type { Http } from '../../../src/io/http/http.ts';
+import { createRdsClient } from '#aws/snapshots/client.ts';
+import type { CaptureOrder } from '#core/ports.ts';
+import { noEncryption } from '#io/crypto/no-encryption.ts';
+import type { Http } from '#io/http/http.ts';
+import { captureComponentOverHttp } from '#lambdas/start-capture/fetched.ts';
 import { createFakeSecretsManager } from '../../fakes/aws/secrets-manager.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
 import { captureRejection } from '../../support/errors.ts';

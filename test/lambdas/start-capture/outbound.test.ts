@@ -1,6 +1,6 @@
 import { expect, test } from '@jest/globals';
-import { buildOutboundAllowlist, createCaptureHttp } from '../../../lambdas/start-capture/outbound.ts';
-import { parseAllowedUrl } from '../../../src/io/http/http-guard.ts';
+import { parseAllowedUrl } from '#io/http/http-guard.ts';
+import { buildOutboundAllowlist, createCaptureHttp } from '#lambdas/start-capture/outbound.ts';
 
 test('a Lambda’s outbound allowlist permits private addresses only inside a VPC', () => {
   const hosts = ['wallet.internal', 'auth.example.com', 'scan.example.com'];

@@ -1,10 +1,10 @@
 import { expect, test } from '@jest/globals';
-import type { startCapture } from '../../../lambdas/start-capture/contract.ts';
-import { run } from '../../../lambdas/start-capture/run.ts';
-import { ComponentName, NodeName } from '../../../src/core/names.ts';
-import { Ticket } from '../../../src/core/sets/run.ts';
-import { DatabaseBusy, SnapshotInProgress } from '../../../src/core/snapshots/rds.ts';
-import type { OutputOf } from '../../../src/core/step.ts';
+import { ComponentName, NodeName } from '#core/names.ts';
+import { Ticket } from '#core/sets/run.ts';
+import { DatabaseBusy, SnapshotInProgress } from '#core/snapshots/rds.ts';
+import type { OutputOf } from '#core/step.ts';
+import type { startCapture } from '#lambdas/start-capture/contract.ts';
+import { run } from '#lambdas/start-capture/run.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
 import { buildToyRun, createToySteps, generateKeys, runToyBackup } from '../../support/sets/toy-sets.ts';
 

@@ -1,12 +1,12 @@
 import { afterEach, beforeAll, beforeEach, describe, expect, test } from '@jest/globals';
-import { run as failRun } from '../../../lambdas/fail-run/run.ts';
-import { awsAlarms, getCloudWatchAlarmRule } from '../../../src/core/alarms/alarms.ts';
-import { ComponentName, Fence, toInstant } from '../../../src/core/names.ts';
-import { buildCommitmentsNote } from '../../../src/core/sets/commitments.ts';
-import { getManifestKey } from '../../../src/vault/layout/layout.ts';
-import { putSigned } from '../../../src/vault/logs/documents.ts';
-import { readManifest } from '../../../src/vault/logs/manifests.ts';
-import { openRetentionLog, updateVaultState } from '../../../src/vault/policy/state.ts';
+import { awsAlarms, getCloudWatchAlarmRule } from '#core/alarms/alarms.ts';
+import { ComponentName, Fence, toInstant } from '#core/names.ts';
+import { buildCommitmentsNote } from '#core/sets/commitments.ts';
+import { run as failRun } from '#lambdas/fail-run/run.ts';
+import { getManifestKey } from '#vault/layout/layout.ts';
+import { putSigned } from '#vault/logs/documents.ts';
+import { readManifest } from '#vault/logs/manifests.ts';
+import { openRetentionLog, updateVaultState } from '#vault/policy/state.ts';
 import { holdStatus } from '../../fakes/snapshots/state.ts';
 import {
   type AlarmProperties,

@@ -1,12 +1,12 @@
 import { afterEach, beforeAll, beforeEach, describe, expect, test } from '@jest/globals';
 import { App } from 'aws-cdk-lib';
 import { Template } from 'aws-cdk-lib/assertions';
-import { createBackupStacks } from '../../../lib/stacks/backup-stacks.ts';
-import { UNBUNDLED } from '../../../lib/steps/step-lambda.ts';
-import { Config } from '../../../src/config/schema.ts';
-import { WatchedNode } from '../../../src/core/checks/watched-node.ts';
-import { NetworkName } from '../../../src/core/names.ts';
-import { updateChainSettings } from '../../../src/vault/chain/settings.ts';
+import { Config } from '#config/schema.ts';
+import { WatchedNode } from '#core/checks/watched-node.ts';
+import { NetworkName } from '#core/names.ts';
+import { createBackupStacks } from '#lib/stacks/backup-stacks.ts';
+import { UNBUNDLED } from '#lib/steps/step-lambda.ts';
+import { updateChainSettings } from '#vault/chain/settings.ts';
 import { type AlarmProperties, type Datapoint, evaluateAlarm } from '../../support/alarms/cloudwatch.ts';
 import { startWatchdogFixture, type WatchdogFixture } from '../../support/alarms/watchdog-fixture.ts';
 import { CHAIN_NODE, createHistoryRunner } from '../../support/chain/toy-history.ts';

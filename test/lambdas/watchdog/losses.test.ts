@@ -1,10 +1,10 @@
 import { expect, test } from '@jest/globals';
-import type { WatchdogPorts } from '../../../lambdas/watchdog/ports.ts';
-import { run } from '../../../lambdas/watchdog/run.ts';
-import { WatchedNode } from '../../../src/core/checks/watched-node.ts';
-import { NetworkName, NodeName } from '../../../src/core/names.ts';
-import { recordAudit } from '../../../src/vault/audit/schedule.ts';
-import { resolveTrustedKeys } from '../../../src/vault/logs/trust.ts';
+import { WatchedNode } from '#core/checks/watched-node.ts';
+import { NetworkName, NodeName } from '#core/names.ts';
+import type { WatchdogPorts } from '#lambdas/watchdog/ports.ts';
+import { run } from '#lambdas/watchdog/run.ts';
+import { recordAudit } from '#vault/audit/schedule.ts';
+import { resolveTrustedKeys } from '#vault/logs/trust.ts';
 import { VersionedVault } from '../../fakes/versioned-vault.ts';
 import { generateKeys, runToyBackup, toyProtocol } from '../../support/sets/toy-sets.ts';
 

@@ -1,14 +1,14 @@
 import { expect, test } from '@jest/globals';
-import { createMessenger } from '../../../lambdas/shared/messenger.ts';
-import type { WatchdogPorts } from '../../../lambdas/watchdog/ports.ts';
-import { run } from '../../../lambdas/watchdog/run.ts';
-import { MessageTopicUnavailable } from '../../../src/aws/deployment/messages.ts';
-import type { Message } from '../../../src/core/checks/messages.ts';
-import { WatchedNode } from '../../../src/core/checks/watched-node.ts';
-import { NetworkName, NodeName, Sha256, toInstant } from '../../../src/core/names.ts';
-import { type Vault, VaultUnavailable } from '../../../src/core/vault.ts';
-import { forwardVault } from '../../../src/vault/access/forward.ts';
-import { recordOlderTest } from '../../../src/vault/sets/older-tests.ts';
+import { MessageTopicUnavailable } from '#aws/deployment/messages.ts';
+import type { Message } from '#core/checks/messages.ts';
+import { WatchedNode } from '#core/checks/watched-node.ts';
+import { NetworkName, NodeName, Sha256, toInstant } from '#core/names.ts';
+import { type Vault, VaultUnavailable } from '#core/vault.ts';
+import { createMessenger } from '#lambdas/shared/messenger.ts';
+import type { WatchdogPorts } from '#lambdas/watchdog/ports.ts';
+import { run } from '#lambdas/watchdog/run.ts';
+import { forwardVault } from '#vault/access/forward.ts';
+import { recordOlderTest } from '#vault/sets/older-tests.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
 import { generateKeys, runToyBackup, toyProtocol } from '../../support/sets/toy-sets.ts';
 

@@ -1,14 +1,14 @@
 import { beforeAll, describe, expect, test } from '@jest/globals';
 import { App } from 'aws-cdk-lib';
 import { Template } from 'aws-cdk-lib/assertions';
-import { watchdog } from '../../../lambdas/watchdog/contract.ts';
-import { emitRdsReplicationFaultCount } from '../../../lambdas/watchdog/watch-replication.ts';
-import { createBackupStacks } from '../../../lib/stacks/backup-stacks.ts';
-import { UNBUNDLED } from '../../../lib/steps/step-lambda.ts';
-import { createTopologyReader } from '../../../src/aws/snapshots/replication-topology.ts';
-import { parseConfigForCdkDeploy } from '../../../src/config/for-deployment.ts';
-import type { Gauges } from '../../../src/core/ports.ts';
-import { getProtocol } from '../../../src/protocols/step-protocols.ts';
+import { createTopologyReader } from '#aws/snapshots/replication-topology.ts';
+import { parseConfigForCdkDeploy } from '#config/for-deployment.ts';
+import type { Gauges } from '#core/ports.ts';
+import { watchdog } from '#lambdas/watchdog/contract.ts';
+import { emitRdsReplicationFaultCount } from '#lambdas/watchdog/watch-replication.ts';
+import { createBackupStacks } from '#lib/stacks/backup-stacks.ts';
+import { UNBUNDLED } from '#lib/steps/step-lambda.ts';
+import { getProtocol } from '#protocols/step-protocols.ts';
 import { createFakeRds, type FakeRds } from '../../fakes/snapshots/rds.ts';
 import { type AlarmProperties, type Datapoint, evaluateAlarm } from '../../support/alarms/cloudwatch.ts';
 

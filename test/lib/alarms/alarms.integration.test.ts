@@ -1,6 +1,6 @@
 import { beforeAll, describe, expect, test } from '@jest/globals';
 import { Match } from 'aws-cdk-lib/assertions';
-import { awsAlarms, countNodeAlarms, getCloudWatchAlarmRule, getRunbookPath } from '../../../src/core/alarms/alarms.ts';
+import { awsAlarms, countNodeAlarms, getCloudWatchAlarmRule, getRunbookPath } from '#core/alarms/alarms.ts';
 import { type AlarmProperties, OTHER_STACK_SCOPES, parseAlarmKind } from '../../support/alarms/cloudwatch.ts';
 import { createWatchedStack } from '../../support/alarms/watched-stack.ts';
 

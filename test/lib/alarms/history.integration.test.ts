@@ -1,9 +1,9 @@
 import { expect, test } from '@jest/globals';
 import { App, Stack } from 'aws-cdk-lib';
 import { Template } from 'aws-cdk-lib/assertions';
-import { createParts } from '../../../lib/stacks/parts.ts';
-import { UNBUNDLED } from '../../../lib/steps/step-lambda.ts';
-import { Config } from '../../../src/config/schema.ts';
+import { Config } from '#config/schema.ts';
+import { createParts } from '#lib/stacks/parts.ts';
+import { UNBUNDLED } from '#lib/steps/step-lambda.ts';
 import { ACCOUNT, REGION } from '../../support/iam.ts';
 
 function synthesize(retention: object, objectLock?: object) {

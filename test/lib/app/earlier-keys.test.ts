@@ -2,8 +2,8 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, test } from '@jest/globals';
-import { loadEarlierKeyFingerprints } from '../../../lib/app/earlier-keys.ts';
-import { parseConfigForCdkDeploy } from '../../../src/config/for-deployment.ts';
+import { parseConfigForCdkDeploy } from '#config/for-deployment.ts';
+import { loadEarlierKeyFingerprints } from '#lib/app/earlier-keys.ts';
 import { generateKeys } from '../../support/sets/toy-sets.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'ledgerhold-earlier-keys-'));

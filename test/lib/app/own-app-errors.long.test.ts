@@ -4,8 +4,8 @@ import { join } from 'node:path';
 import { inspect } from 'node:util';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import { App, Stack } from 'aws-cdk-lib';
-import { backupsOf, ChainBackup, chainsOf, LedgerBackup } from '../../../lib/cdk.ts';
-import { UNBUNDLED } from '../../../lib/steps/step-lambda.ts';
+import { backupsOf, ChainBackup, chainsOf, LedgerBackup } from '#lib/cdk.ts';
+import { UNBUNDLED } from '#lib/steps/step-lambda.ts';
 
 const participant = (name: string, more = '') =>
   `{ name: ${name}, protocol: canton, components: { participant: { rds: a } }${more} }`;

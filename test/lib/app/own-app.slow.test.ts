@@ -3,8 +3,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, test } from '@jest/globals';
 import { App, Stack } from 'aws-cdk-lib';
-import { backupsOf, createSecondStack, createStacks, Drills, drillsOf, LedgerBackup } from '../../../lib/cdk.ts';
-import { UNBUNDLED } from '../../../lib/steps/step-lambda.ts';
+import { backupsOf, createSecondStack, createStacks, Drills, drillsOf, LedgerBackup } from '#lib/cdk.ts';
+import { UNBUNDLED } from '#lib/steps/step-lambda.ts';
 import { BASE_CONFIG, flattenIntrinsics, ISOLATED_NODE, NODE, S3 } from '../../support/second-vault-stacks.ts';
 import { readStepSettings } from '../../support/step-settings.ts';
 

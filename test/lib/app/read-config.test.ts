@@ -1,6 +1,6 @@
 import { inspect } from 'node:util';
 import { expect, test } from '@jest/globals';
-import { withConfigFile } from '../../../lib/app/read-config.ts';
+import { withConfigFile } from '#lib/app/read-config.ts';
 
 test('the error for a missing config file suggests `ledgerhold init`, and has no stack trace', () => {
   let thrown: unknown;

@@ -1,6 +1,6 @@
 import { expect, test } from '@jest/globals';
-import { buildBackupProps } from '../../../lib/stacks/backup-props.ts';
-import { parseConfigForCdkDeploy } from '../../../src/config/for-deployment.ts';
+import { parseConfigForCdkDeploy } from '#config/for-deployment.ts';
+import { buildBackupProps } from '#lib/stacks/backup-props.ts';
 
 const AWS = "aws: { account: '111111111111', region: eu-central-1 }\n";
 const MEMBERS = "members: [{ id: bank-a, account: '222222222222' }]\n";

@@ -1,7 +1,7 @@
 import { expect, test } from '@jest/globals';
-import { createChainOpener } from '../../../lambdas/shared/chain-opener.ts';
-import type { DeployedChain } from '../../../lambdas/shared/deployed-chain.ts';
-import { buildChainAccess } from '../../../lib/chain/access.ts';
+import { createChainOpener } from '#lambdas/shared/chain-opener.ts';
+import type { DeployedChain } from '#lambdas/shared/deployed-chain.ts';
+import { buildChainAccess } from '#lib/chain/access.ts';
 import { startFakeEthereumNode } from '../../fakes/chain/ethereum-node.ts';
 import { buildToyChain } from '../../support/chain/toy-chain.ts';
 import { buildBranch } from '../../support/chain/toy-network.ts';

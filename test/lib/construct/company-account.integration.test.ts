@@ -12,10 +12,10 @@ import { Key } from 'aws-cdk-lib/aws-kms';
 import { DatabaseInstance, DatabaseInstanceEngine, type DatabaseInstanceProps } from 'aws-cdk-lib/aws-rds';
 import { Secret } from 'aws-cdk-lib/aws-secretsmanager';
 import { AwsSolutionsChecks } from 'cdk-nag';
-import { Ledgerhold } from '../../../lib/cdk.ts';
-import { UNBUNDLED } from '../../../lib/steps/step-lambda.ts';
-import { TrialStack } from '../../../lib/trial/stack.ts';
-import { generateAgeIdentity } from '../../../src/io/crypto/age.ts';
+import { generateAgeIdentity } from '#io/crypto/age.ts';
+import { Ledgerhold } from '#lib/cdk.ts';
+import { UNBUNDLED } from '#lib/steps/step-lambda.ts';
+import { TrialStack } from '#lib/trial/stack.ts';
 import { flattenIntrinsics, listStatements } from '../../support/second-vault-stacks.ts';
 
 const env = { account: '111111111111', region: 'eu-central-1' };

@@ -5,8 +5,8 @@ import { afterAll, describe, expect, test } from '@jest/globals';
 import { App, Aspects, PermissionsBoundary as NamedBoundary, Stack, type StackProps } from 'aws-cdk-lib';
 import { Annotations, Match, Template } from 'aws-cdk-lib/assertions';
 import { CfnRole, ManagedPolicy, PermissionsBoundary, PolicyStatement } from 'aws-cdk-lib/aws-iam';
-import { Ledgerhold, type LedgerholdProps, MemberBucket } from '../../../lib/cdk.ts';
-import { UNBUNDLED } from '../../../lib/steps/step-lambda.ts';
+import { Ledgerhold, type LedgerholdProps, MemberBucket } from '#lib/cdk.ts';
+import { UNBUNDLED } from '#lib/steps/step-lambda.ts';
 import { flattenIntrinsics } from '../../support/second-vault-stacks.ts';
 
 const env = { account: '111111111111', region: 'eu-central-1' };

@@ -36,12 +36,12 @@ import {
 import { Bucket, type IBucket, StorageClass } from 'aws-cdk-lib/aws-s3';
 import { type ISecret, Secret } from 'aws-cdk-lib/aws-secretsmanager';
 import { type ITopic, Topic, TopicPolicy } from 'aws-cdk-lib/aws-sns';
-import { createStacks, Ledgerhold, type LedgerholdProps, MemberBucket, type NodeProps } from '../../../lib/cdk.ts';
-import { UNBUNDLED } from '../../../lib/steps/step-lambda.ts';
-import { renderConstructReference } from '../../../scripts/document-construct.ts';
-import { groupNodesIntoStacks } from '../../../src/config/aws/node-groups.ts';
-import { parseConfig } from '../../../src/config/parse.ts';
-import { generateAgeIdentity } from '../../../src/io/crypto/age.ts';
+import { groupNodesIntoStacks } from '#config/aws/node-groups.ts';
+import { parseConfig } from '#config/parse.ts';
+import { generateAgeIdentity } from '#io/crypto/age.ts';
+import { createStacks, Ledgerhold, type LedgerholdProps, MemberBucket, type NodeProps } from '#lib/cdk.ts';
+import { UNBUNDLED } from '#lib/steps/step-lambda.ts';
+import { renderConstructReference } from '#scripts/document-construct.ts';
 import { flattenIntrinsics, listActions, listStatements } from '../../support/second-vault-stacks.ts';
 
 const env = { account: '111111111111', region: 'eu-central-1' };

@@ -6,9 +6,9 @@ import { App, Duration, Stack } from 'aws-cdk-lib';
 import { Annotations, Match, Template } from 'aws-cdk-lib/assertions';
 import { type IVpc, Vpc } from 'aws-cdk-lib/aws-ec2';
 import { DatabaseInstance, DatabaseInstanceEngine } from 'aws-cdk-lib/aws-rds';
-import { Ledgerhold } from '../../../lib/cdk.ts';
-import type { PositionsProps } from '../../../lib/props.ts';
-import { UNBUNDLED } from '../../../lib/steps/step-lambda.ts';
+import { Ledgerhold } from '#lib/cdk.ts';
+import type { PositionsProps } from '#lib/props.ts';
+import { UNBUNDLED } from '#lib/steps/step-lambda.ts';
 
 const outdir = mkdtempSync(join(tmpdir(), 'ledgerhold-logins-'));
 afterAll(() => rmSync(outdir, { recursive: true }));

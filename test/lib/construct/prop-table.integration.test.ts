@@ -1,6 +1,6 @@
 import { expect, test } from '@jest/globals';
-import { type AnyPropTable, CHAIN_PROPS, NETWORK_PROPS, NODE_PROPS } from '../../../lib/construct/prop-table.ts';
-import { PROP_NAMES } from '../../../src/core/checks/remedy.ts';
+import { PROP_NAMES } from '#core/checks/remedy.ts';
+import { type AnyPropTable, CHAIN_PROPS, NETWORK_PROPS, NODE_PROPS } from '#lib/construct/prop-table.ts';
 
 const tables: readonly AnyPropTable[] = [NETWORK_PROPS, NODE_PROPS, CHAIN_PROPS];
 

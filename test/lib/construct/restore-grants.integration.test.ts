@@ -26,17 +26,17 @@ import {
 } from 'aws-cdk-lib/aws-rds';
 import { Secret } from 'aws-cdk-lib/aws-secretsmanager';
 import { AwsSolutionsChecks } from 'cdk-nag';
-import { Ledgerhold } from '../../../lib/cdk.ts';
-import { grantOperator } from '../../../lib/operator/grants.ts';
-import { UNBUNDLED } from '../../../lib/steps/step-lambda.ts';
-import { Storage } from '../../../lib/storage/storage.ts';
-import { NetworkName } from '../../../src/core/names.ts';
-import { getCopyPrefix } from '../../../src/core/restore/database-copy.ts';
-import { buildRestoredInstanceName } from '../../../src/core/restore/plan.ts';
-import { RESTORED_NODE_TAG, STACK_TAG } from '../../../src/core/restore/rds.ts';
-import { buildNewName, buildOldName } from '../../../src/core/restore/rds-names.ts';
-import { INVOCATION_SECONDS } from '../../../src/core/restore/workflow.ts';
-import { sha256 } from '../../../src/io/crypto/digest.ts';
+import { NetworkName } from '#core/names.ts';
+import { getCopyPrefix } from '#core/restore/database-copy.ts';
+import { buildRestoredInstanceName } from '#core/restore/plan.ts';
+import { RESTORED_NODE_TAG, STACK_TAG } from '#core/restore/rds.ts';
+import { buildNewName, buildOldName } from '#core/restore/rds-names.ts';
+import { INVOCATION_SECONDS } from '#core/restore/workflow.ts';
+import { sha256 } from '#io/crypto/digest.ts';
+import { Ledgerhold } from '#lib/cdk.ts';
+import { grantOperator } from '#lib/operator/grants.ts';
+import { UNBUNDLED } from '#lib/steps/step-lambda.ts';
+import { Storage } from '#lib/storage/storage.ts';
 import { flattenIntrinsics, listActions, listStatements } from '../../support/second-vault-stacks.ts';
 
 const env = { account: '111111111111', region: 'ap-southeast-1' };

@@ -6,12 +6,12 @@ import { App, Duration, Stack } from 'aws-cdk-lib';
 import { Annotations, Match, Template } from 'aws-cdk-lib/assertions';
 import { type IVpc, SubnetType, Vpc } from 'aws-cdk-lib/aws-ec2';
 import { DatabaseCluster, DatabaseInstance, DatabaseInstanceEngine } from 'aws-cdk-lib/aws-rds';
-import { CopyRetention } from '../../../lambdas/prune-copies/contract.ts';
-import { RetainPolicy } from '../../../lambdas/retain-node/contract.ts';
-import { Ledgerhold } from '../../../lib/cdk.ts';
-import { StepLambda, UNBUNDLED } from '../../../lib/steps/step-lambda.ts';
-import { RELEASE_RECEIVED } from '../../../src/core/sets/hold.ts';
-import { HISTORY_GAP_FOUND } from '../../../src/core/sets/retention-state.ts';
+import { RELEASE_RECEIVED } from '#core/sets/hold.ts';
+import { HISTORY_GAP_FOUND } from '#core/sets/retention-state.ts';
+import { CopyRetention } from '#lambdas/prune-copies/contract.ts';
+import { RetainPolicy } from '#lambdas/retain-node/contract.ts';
+import { Ledgerhold } from '#lib/cdk.ts';
+import { StepLambda, UNBUNDLED } from '#lib/steps/step-lambda.ts';
 import { readStepSettings } from '../../support/step-settings.ts';
 
 const outdir = mkdtempSync(join(tmpdir(), 'ledgerhold-retention-'));

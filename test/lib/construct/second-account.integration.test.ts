@@ -10,12 +10,12 @@ import { CfnAlias } from 'aws-cdk-lib/aws-kms';
 import { DatabaseInstance, DatabaseInstanceEngine } from 'aws-cdk-lib/aws-rds';
 import { Secret } from 'aws-cdk-lib/aws-secretsmanager';
 import { AwsSolutionsChecks } from 'cdk-nag';
-import { Ledgerhold, type LedgerholdProps } from '../../../lib/cdk.ts';
-import { applyAdoptedVault } from '../../../lib/construct/adopted-vault.ts';
-import { UNBUNDLED } from '../../../lib/steps/step-lambda.ts';
-import { moveToSecondAccount } from '../../../src/config/aws/second-account.ts';
-import { parseConfigForCdkDeploy } from '../../../src/config/for-deployment.ts';
-import { getNewVaultAlias } from '../../../src/core/aws/deployed-names.ts';
+import { moveToSecondAccount } from '#config/aws/second-account.ts';
+import { parseConfigForCdkDeploy } from '#config/for-deployment.ts';
+import { getNewVaultAlias } from '#core/aws/deployed-names.ts';
+import { Ledgerhold, type LedgerholdProps } from '#lib/cdk.ts';
+import { applyAdoptedVault } from '#lib/construct/adopted-vault.ts';
+import { UNBUNDLED } from '#lib/steps/step-lambda.ts';
 import { flattenIntrinsics } from '../../support/second-vault-stacks.ts';
 
 const env = { account: '222222222222', region: 'eu-west-1' };

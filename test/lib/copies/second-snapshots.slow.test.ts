@@ -1,9 +1,9 @@
 import { describe, expect, test } from '@jest/globals';
 import { Template } from 'aws-cdk-lib/assertions';
-import { buildBackupProps } from '../../../lib/stacks/backup-props.ts';
-import { Config } from '../../../src/config/schema.ts';
-import { getSecondAccountCopyRoleName, getSnapshotSharingRoleName } from '../../../src/core/aws/deployed-names.ts';
-import { NetworkName } from '../../../src/core/names.ts';
+import { Config } from '#config/schema.ts';
+import { getSecondAccountCopyRoleName, getSnapshotSharingRoleName } from '#core/aws/deployed-names.ts';
+import { NetworkName } from '#core/names.ts';
+import { buildBackupProps } from '#lib/stacks/backup-props.ts';
 import {
   BASE_CONFIG,
   COPIER,

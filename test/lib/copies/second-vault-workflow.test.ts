@@ -1,12 +1,12 @@
 import { describe, expect, test } from '@jest/globals';
-import { copySnapshots } from '../../../lambdas/copy-snapshots/contract.ts';
-import { copyVault } from '../../../lambdas/copy-vault/contract.ts';
-import { SnapshotNotCopied, UncopiedSnapshot } from '../../../src/core/copies/copies.ts';
-import { Instant } from '../../../src/core/names.ts';
-import { RdsUnavailable } from '../../../src/core/snapshots/rds.ts';
-import { VaultUnavailable } from '../../../src/core/vault.ts';
-import { createLocalWorkflowRuntime, defineLocalStep } from '../../../src/features/backup/runtime/runtime.ts';
-import { CopyRefused } from '../../../src/vault/copies/copy-object.ts';
+import { SnapshotNotCopied, UncopiedSnapshot } from '#core/copies/copies.ts';
+import { Instant } from '#core/names.ts';
+import { RdsUnavailable } from '#core/snapshots/rds.ts';
+import { VaultUnavailable } from '#core/vault.ts';
+import { createLocalWorkflowRuntime, defineLocalStep } from '#features/backup/runtime/runtime.ts';
+import { copySnapshots } from '#lambdas/copy-snapshots/contract.ts';
+import { copyVault } from '#lambdas/copy-vault/contract.ts';
+import { CopyRefused } from '#vault/copies/copy-object.ts';
 import { loadBuiltWorkflow } from '../../support/workflows.ts';
 
 const lookUntil = Instant.parse('2026-11-24T12:20:00.000Z');

@@ -4,9 +4,9 @@ import aslValidator from 'asl-validator';
 import { Validations } from 'aws-cdk-lib';
 import { Match, Template } from 'aws-cdk-lib/assertions';
 import { AwsSolutionsChecks } from 'cdk-nag';
-import { extractDefinitionWithStepNames } from '../../../lib/steps/workflow-definition.ts';
-import { getSecondVaultRoleName } from '../../../src/core/aws/deployed-names.ts';
-import { NetworkName } from '../../../src/core/names.ts';
+import { getSecondVaultRoleName } from '#core/aws/deployed-names.ts';
+import { NetworkName } from '#core/names.ts';
+import { extractDefinitionWithStepNames } from '#lib/steps/workflow-definition.ts';
 import { type AlarmProperties, evaluateAlarm } from '../../support/alarms/cloudwatch.ts';
 import {
   COPIER,

@@ -3,9 +3,9 @@ import { expect, test } from '@jest/globals';
 import { App, Duration, Stack } from 'aws-cdk-lib';
 import { type IVpc, Vpc } from 'aws-cdk-lib/aws-ec2';
 import { type ISecret, Secret } from 'aws-cdk-lib/aws-secretsmanager';
-import { type ChainProps, Ledgerhold, type LedgerholdProps } from '../../../lib/cdk.ts';
-import { UNBUNDLED } from '../../../lib/steps/step-lambda.ts';
-import { generateAgeIdentity } from '../../../src/io/crypto/age.ts';
+import { generateAgeIdentity } from '#io/crypto/age.ts';
+import { type ChainProps, Ledgerhold, type LedgerholdProps } from '#lib/cdk.ts';
+import { UNBUNDLED } from '#lib/steps/step-lambda.ts';
 import { listDenials } from '../../support/deployment/policies.ts';
 import { listResources, type Properties } from '../../support/deployment/resources.ts';
 

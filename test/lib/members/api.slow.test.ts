@@ -4,14 +4,14 @@ import { App, Stack, Validations } from 'aws-cdk-lib';
 import { Match, Template } from 'aws-cdk-lib/assertions';
 import { Runtime, RuntimeFamily } from 'aws-cdk-lib/aws-lambda';
 import { AwsSolutionsChecks } from 'cdk-nag';
-import { MemberApi } from '../../../lib/members/api.ts';
-import { LedgerBackup } from '../../../lib/sets/ledger-backup.ts';
-import { createBackupStacks } from '../../../lib/stacks/backup-stacks.ts';
-import { UNBUNDLED } from '../../../lib/steps/step-lambda.ts';
-import { Config } from '../../../src/config/schema.ts';
-import { ROUTES } from '../../../src/core/members/api.ts';
-import { MemberId } from '../../../src/core/members/members.ts';
-import { NetworkName } from '../../../src/core/names.ts';
+import { Config } from '#config/schema.ts';
+import { ROUTES } from '#core/members/api.ts';
+import { MemberId } from '#core/members/members.ts';
+import { NetworkName } from '#core/names.ts';
+import { MemberApi } from '#lib/members/api.ts';
+import { LedgerBackup } from '#lib/sets/ledger-backup.ts';
+import { createBackupStacks } from '#lib/stacks/backup-stacks.ts';
+import { UNBUNDLED } from '#lib/steps/step-lambda.ts';
 import { ACCOUNT, createIamSimulator, REGION } from '../../support/iam.ts';
 
 const chain = {

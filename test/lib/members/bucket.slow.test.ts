@@ -6,9 +6,9 @@ import { App, Stack, Validations } from 'aws-cdk-lib';
 import { Template } from 'aws-cdk-lib/assertions';
 import { Bucket } from 'aws-cdk-lib/aws-s3';
 import { AwsSolutionsChecks } from 'cdk-nag';
-import { MemberBucket } from '../../../lib/members/bucket.ts';
-import type { MemberBucketProps } from '../../../lib/members/bucket-props.ts';
-import { buildMemberCloudFormation, MemberBucketSpec } from '../../../src/core/members/template.ts';
+import { buildMemberCloudFormation, MemberBucketSpec } from '#core/members/template.ts';
+import { MemberBucket } from '#lib/members/bucket.ts';
+import type { MemberBucketProps } from '#lib/members/bucket-props.ts';
 import { BUCKET, KEY, OPERATOR } from '../../support/members/iam.ts';
 import { indexResourcesByType } from '../../support/members/templates.ts';
 

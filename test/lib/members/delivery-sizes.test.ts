@@ -1,12 +1,12 @@
 import { expect, test } from '@jest/globals';
-import { deliverMember } from '../../../lambdas/deliver-member/contract.ts';
-import { listMembers } from '../../../lambdas/list-members/contract.ts';
-import { startDeliveries } from '../../../lambdas/start-deliveries/contract.ts';
-import { TURN_SECONDS } from '../../../src/core/cost/member-calls.ts';
-import { MemberId } from '../../../src/core/members/members.ts';
-import { paginateMembers } from '../../../src/core/members/pages.ts';
-import type { RuntimeEvent } from '../../../src/features/backup/runtime/local-step.ts';
-import { createLocalWorkflowRuntime, defineLocalStep } from '../../../src/features/backup/runtime/runtime.ts';
+import { TURN_SECONDS } from '#core/cost/member-calls.ts';
+import { MemberId } from '#core/members/members.ts';
+import { paginateMembers } from '#core/members/pages.ts';
+import type { RuntimeEvent } from '#features/backup/runtime/local-step.ts';
+import { createLocalWorkflowRuntime, defineLocalStep } from '#features/backup/runtime/runtime.ts';
+import { deliverMember } from '#lambdas/deliver-member/contract.ts';
+import { listMembers } from '#lambdas/list-members/contract.ts';
+import { startDeliveries } from '#lambdas/start-deliveries/contract.ts';
 import { loadBuiltWorkflow } from '../../support/workflows.ts';
 
 /** What Step Functions allows. */

@@ -1,12 +1,12 @@
 import { describe, expect, test } from '@jest/globals';
-import { deliverMember } from '../../../lambdas/deliver-member/contract.ts';
-import { listMembers } from '../../../lambdas/list-members/contract.ts';
-import { startDeliveries } from '../../../lambdas/start-deliveries/contract.ts';
-import { buildMemberExecutionName } from '../../../src/core/aws/deployed-names.ts';
-import { StepFunctionsUnavailable } from '../../../src/core/aws/executions.ts';
-import { MemberId } from '../../../src/core/members/members.ts';
-import { VaultUnavailable } from '../../../src/core/vault.ts';
-import { createLocalWorkflowRuntime, defineLocalStep } from '../../../src/features/backup/runtime/runtime.ts';
+import { buildMemberExecutionName } from '#core/aws/deployed-names.ts';
+import { StepFunctionsUnavailable } from '#core/aws/executions.ts';
+import { MemberId } from '#core/members/members.ts';
+import { VaultUnavailable } from '#core/vault.ts';
+import { createLocalWorkflowRuntime, defineLocalStep } from '#features/backup/runtime/runtime.ts';
+import { deliverMember } from '#lambdas/deliver-member/contract.ts';
+import { listMembers } from '#lambdas/list-members/contract.ts';
+import { startDeliveries } from '#lambdas/start-deliveries/contract.ts';
 import { loadBuiltWorkflow } from '../../support/workflows.ts';
 
 const ids = (...names: string[]) => names.map((name) => MemberId.parse(name));

@@ -1,9 +1,9 @@
 import { expect, test } from '@jest/globals';
 import { App } from 'aws-cdk-lib';
 import { Annotations, Match, Template } from 'aws-cdk-lib/assertions';
-import { createAllStacks } from '../../../lib/stacks/all-stacks.ts';
-import { UNBUNDLED } from '../../../lib/steps/step-lambda.ts';
-import { parseConfigForCdkDeploy } from '../../../src/config/for-deployment.ts';
+import { parseConfigForCdkDeploy } from '#config/for-deployment.ts';
+import { createAllStacks } from '#lib/stacks/all-stacks.ts';
+import { UNBUNDLED } from '#lib/steps/step-lambda.ts';
 import { BASE_CONFIG, flattenIntrinsics, ISOLATED_NODE, NODE, S3 } from '../../support/second-vault-stacks.ts';
 
 const KEY = 'arn:aws:kms:eu-central-1:111111111111:key/11111111-2222-3333-4444-555555555555';

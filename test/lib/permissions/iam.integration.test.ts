@@ -1,6 +1,6 @@
 import { beforeAll, describe, expect, test } from '@jest/globals';
-import { createExampleApp } from '../../../scripts/document-permissions.ts';
-import { listRolePermissions } from '../../../scripts/role-permissions.ts';
+import { createExampleApp } from '#scripts/document-permissions.ts';
+import { listRolePermissions } from '#scripts/role-permissions.ts';
 import { ACCOUNT, type Call, createIamSimulator, type Iam, REGION } from '../../support/iam.ts';
 
 let iam: Iam;

@@ -8,8 +8,8 @@ import { type IVpc, SubnetType, Vpc } from 'aws-cdk-lib/aws-ec2';
 import { CfnCluster, Cluster } from 'aws-cdk-lib/aws-eks';
 import { AccountRootPrincipal, Role } from 'aws-cdk-lib/aws-iam';
 import { DatabaseInstance, DatabaseInstanceEngine } from 'aws-cdk-lib/aws-rds';
-import { type EksDeploymentProps, Ledgerhold } from '../../../lib/cdk.ts';
-import { UNBUNDLED } from '../../../lib/steps/step-lambda.ts';
+import { type EksDeploymentProps, Ledgerhold } from '#lib/cdk.ts';
+import { UNBUNDLED } from '#lib/steps/step-lambda.ts';
 
 const outdir = mkdtempSync(join(tmpdir(), 'ledgerhold-eks-'));
 afterAll(() => rmSync(outdir, { recursive: true }));

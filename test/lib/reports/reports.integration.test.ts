@@ -1,11 +1,11 @@
 import { expect, test } from '@jest/globals';
 import { App, Stack } from 'aws-cdk-lib';
 import { Match, Template } from 'aws-cdk-lib/assertions';
-import { Ledgerhold } from '../../../lib/cdk.ts';
-import { createSecondVaultStack } from '../../../lib/copies/second-vault-stack.ts';
-import { createParts } from '../../../lib/stacks/parts.ts';
-import { UNBUNDLED } from '../../../lib/steps/step-lambda.ts';
-import { Config } from '../../../src/config/schema.ts';
+import { Config } from '#config/schema.ts';
+import { Ledgerhold } from '#lib/cdk.ts';
+import { createSecondVaultStack } from '#lib/copies/second-vault-stack.ts';
+import { createParts } from '#lib/stacks/parts.ts';
+import { UNBUNDLED } from '#lib/steps/step-lambda.ts';
 import { listResources } from '../../support/deployment/resources.ts';
 import { ACCOUNT, createIamSimulator, REGION } from '../../support/iam.ts';
 

@@ -6,15 +6,15 @@ import { App, Stack, Validations } from 'aws-cdk-lib';
 import { Match, Template } from 'aws-cdk-lib/assertions';
 import type { Role } from 'aws-cdk-lib/aws-iam';
 import { AwsSolutionsChecks } from 'cdk-nag';
-import { getRecordedGrants } from '../../../lib/permissions/grants.ts';
-import { allowDecryptingSecrets } from '../../../lib/permissions/secret-keys.ts';
-import { LedgerBackup } from '../../../lib/sets/ledger-backup.ts';
-import { UNBUNDLED } from '../../../lib/steps/step-lambda.ts';
-import { getCaptureSources, getFargateNodes } from '../../../src/config/aws/capture-sources.ts';
-import { parseConfig } from '../../../src/config/parse.ts';
-import { getBackupNodes } from '../../../src/config/sets/backup-nodes.ts';
-import { CaptureSources, DumpPlacements } from '../../../src/core/aws/capture-sources.ts';
-import { NetworkName } from '../../../src/core/names.ts';
+import { getCaptureSources, getFargateNodes } from '#config/aws/capture-sources.ts';
+import { parseConfig } from '#config/parse.ts';
+import { getBackupNodes } from '#config/sets/backup-nodes.ts';
+import { CaptureSources, DumpPlacements } from '#core/aws/capture-sources.ts';
+import { NetworkName } from '#core/names.ts';
+import { getRecordedGrants } from '#lib/permissions/grants.ts';
+import { allowDecryptingSecrets } from '#lib/permissions/secret-keys.ts';
+import { LedgerBackup } from '#lib/sets/ledger-backup.ts';
+import { UNBUNDLED } from '#lib/steps/step-lambda.ts';
 
 const SECRET = 'arn:aws:secretsmanager:eu-central-1:111111111111:secret:participant-AbCdEf';
 const PLACE = `

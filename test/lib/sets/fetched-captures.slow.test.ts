@@ -5,10 +5,10 @@ import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 import { App, Stack, Validations } from 'aws-cdk-lib';
 import { Template } from 'aws-cdk-lib/assertions';
 import { AwsSolutionsChecks } from 'cdk-nag';
-import { LedgerBackup } from '../../../lib/sets/ledger-backup.ts';
-import { UNBUNDLED } from '../../../lib/steps/step-lambda.ts';
-import { computeCaptureEnvironmentBytes } from '../../../src/core/aws/capture-environment.ts';
-import { NetworkName } from '../../../src/core/names.ts';
+import { computeCaptureEnvironmentBytes } from '#core/aws/capture-environment.ts';
+import { NetworkName } from '#core/names.ts';
+import { LedgerBackup } from '#lib/sets/ledger-backup.ts';
+import { UNBUNDLED } from '#lib/steps/step-lambda.ts';
 
 const ARN = 'arn:aws:secretsmanager:eu-central-1:111111111111:secret:master-rpc-AbCdEf';
 const source = { settings: { blockchain: 'chain-1', user: 'backup' }, secrets: { password: ARN } };

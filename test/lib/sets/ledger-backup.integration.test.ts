@@ -7,12 +7,12 @@ import { App, Stack, Validations } from 'aws-cdk-lib';
 import { Match, Template } from 'aws-cdk-lib/assertions';
 import { PolicyStatement } from 'aws-cdk-lib/aws-iam';
 import { AwsSolutionsChecks } from 'cdk-nag';
-import { LedgerBackup } from '../../../lib/sets/ledger-backup.ts';
-import { type StepLambda, UNBUNDLED } from '../../../lib/steps/step-lambda.ts';
-import { extractDefinitionWithStepNames } from '../../../lib/steps/workflow-definition.ts';
-import { NetworkName } from '../../../src/core/names.ts';
-import { RunRequest } from '../../../src/core/sets/run.ts';
-import type { AnyStep } from '../../../src/core/step.ts';
+import { NetworkName } from '#core/names.ts';
+import { RunRequest } from '#core/sets/run.ts';
+import type { AnyStep } from '#core/step.ts';
+import { LedgerBackup } from '#lib/sets/ledger-backup.ts';
+import { type StepLambda, UNBUNDLED } from '#lib/steps/step-lambda.ts';
+import { extractDefinitionWithStepNames } from '#lib/steps/workflow-definition.ts';
 import { loadBuiltWorkflow } from '../../support/workflows.ts';
 
 const SECRET = 'arn:aws:secretsmanager:eu-central-1:111111111111:secret:validator-AbCdEf';

@@ -1,11 +1,11 @@
 import { describe, expect, test } from '@jest/globals';
-import { listNodes } from '../../../lambdas/list-nodes/contract.ts';
-import { retainNode } from '../../../lambdas/retain-node/contract.ts';
-import { KmsUnavailable } from '../../../src/core/aws/kms.ts';
-import { NodeName } from '../../../src/core/names.ts';
-import { VaultUnavailable } from '../../../src/core/vault.ts';
-import { createLocalWorkflowRuntime, defineLocalStep } from '../../../src/features/backup/runtime/runtime.ts';
-import { RetentionRefused } from '../../../src/vault/retention/retain.ts';
+import { KmsUnavailable } from '#core/aws/kms.ts';
+import { NodeName } from '#core/names.ts';
+import { VaultUnavailable } from '#core/vault.ts';
+import { createLocalWorkflowRuntime, defineLocalStep } from '#features/backup/runtime/runtime.ts';
+import { listNodes } from '#lambdas/list-nodes/contract.ts';
+import { retainNode } from '#lambdas/retain-node/contract.ts';
+import { RetentionRefused } from '#vault/retention/retain.ts';
 import { loadBuiltWorkflow } from '../../support/workflows.ts';
 
 const NODES = ['validator-1', 'validator-2', 'validator-3', 'besu-1', 'besu-2', 'besu-3'];

@@ -2,12 +2,12 @@ import { beforeAll, describe, expect, test } from '@jest/globals';
 import aslValidator from 'asl-validator';
 import { App, Stack } from 'aws-cdk-lib';
 import { Template } from 'aws-cdk-lib/assertions';
-import { LedgerBackup } from '../../../lib/sets/ledger-backup.ts';
-import { UNBUNDLED } from '../../../lib/steps/step-lambda.ts';
-import { extractDefinitionWithStepNames } from '../../../lib/steps/workflow-definition.ts';
-import { NetworkName } from '../../../src/core/names.ts';
-import { getCopyPrefix } from '../../../src/core/restore/database-copy.ts';
-import { sha256 } from '../../../src/io/crypto/digest.ts';
+import { NetworkName } from '#core/names.ts';
+import { getCopyPrefix } from '#core/restore/database-copy.ts';
+import { sha256 } from '#io/crypto/digest.ts';
+import { LedgerBackup } from '#lib/sets/ledger-backup.ts';
+import { UNBUNDLED } from '#lib/steps/step-lambda.ts';
+import { extractDefinitionWithStepNames } from '#lib/steps/workflow-definition.ts';
 import { readStepSettings } from '../../support/step-settings.ts';
 import { loadBuiltWorkflow } from '../../support/workflows.ts';
 

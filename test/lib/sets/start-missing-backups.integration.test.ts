@@ -1,9 +1,9 @@
 import { expect, test } from '@jest/globals';
 import { App } from 'aws-cdk-lib';
-import { startMissingBackups } from '../../../lambdas/start-missing-backups/contract.ts';
-import { createAllStacks } from '../../../lib/stacks/all-stacks.ts';
-import { UNBUNDLED } from '../../../lib/steps/step-lambda.ts';
-import { parseConfigForCdkDeploy } from '../../../src/config/for-deployment.ts';
+import { parseConfigForCdkDeploy } from '#config/for-deployment.ts';
+import { startMissingBackups } from '#lambdas/start-missing-backups/contract.ts';
+import { createAllStacks } from '#lib/stacks/all-stacks.ts';
+import { UNBUNDLED } from '#lib/steps/step-lambda.ts';
 import { listResources } from '../../support/deployment/resources.ts';
 
 const SECRET = 'arn:aws:secretsmanager:eu-central-1:111111111111:secret:login-AbCdEf';

@@ -1,8 +1,8 @@
 import { expect, test } from '@jest/globals';
-import { run as planWaves } from '../../../lambdas/plan-waves/run.ts';
-import { Fence } from '../../../src/core/names.ts';
-import { Run } from '../../../src/core/sets/run.ts';
-import { getProtocolOrdering } from '../../../src/protocols/orderings.ts';
+import { Fence } from '#core/names.ts';
+import { Run } from '#core/sets/run.ts';
+import { run as planWaves } from '#lambdas/plan-waves/run.ts';
+import { getProtocolOrdering } from '#protocols/orderings.ts';
 
 /** Step Functions allows 256 KiB; a quarter of it leaves room for all that a later step may add. */
 const LIMIT = 64 * 1024;

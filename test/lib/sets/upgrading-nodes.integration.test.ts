@@ -6,9 +6,9 @@ import { App, Duration, Stack } from 'aws-cdk-lib';
 import { Template } from 'aws-cdk-lib/assertions';
 import { type IVpc, Vpc } from 'aws-cdk-lib/aws-ec2';
 import { DatabaseInstance } from 'aws-cdk-lib/aws-rds';
-import { UPGRADING_NODES, UpgradingNodes } from '../../../lambdas/claim-slot/contract.ts';
-import { Ledgerhold } from '../../../lib/cdk.ts';
-import { UNBUNDLED } from '../../../lib/steps/step-lambda.ts';
+import { UPGRADING_NODES, UpgradingNodes } from '#lambdas/claim-slot/contract.ts';
+import { Ledgerhold } from '#lib/cdk.ts';
+import { UNBUNDLED } from '#lib/steps/step-lambda.ts';
 
 const outdir = mkdtempSync(join(tmpdir(), 'ledgerhold-upgrading-'));
 afterAll(() => rmSync(outdir, { recursive: true }));

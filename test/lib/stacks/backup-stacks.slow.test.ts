@@ -3,12 +3,12 @@ import { App, Stack, Validations } from 'aws-cdk-lib';
 import { Match, Template } from 'aws-cdk-lib/assertions';
 import { DEFAULT_CROSS_STACK_REFERENCES } from 'aws-cdk-lib/cx-api';
 import { AwsSolutionsChecks } from 'cdk-nag';
-import { LedgerBackup } from '../../../lib/sets/ledger-backup.ts';
-import { buildBackupProps } from '../../../lib/stacks/backup-props.ts';
-import { createBackupStacks } from '../../../lib/stacks/backup-stacks.ts';
-import { UNBUNDLED } from '../../../lib/steps/step-lambda.ts';
-import { Config } from '../../../src/config/schema.ts';
-import { normalizeRunRequest, RunRequest } from '../../../src/core/sets/run.ts';
+import { Config } from '#config/schema.ts';
+import { normalizeRunRequest, RunRequest } from '#core/sets/run.ts';
+import { LedgerBackup } from '#lib/sets/ledger-backup.ts';
+import { buildBackupProps } from '#lib/stacks/backup-props.ts';
+import { createBackupStacks } from '#lib/stacks/backup-stacks.ts';
+import { UNBUNDLED } from '#lib/steps/step-lambda.ts';
 
 const aws = { account: '111111111111', region: 'eu-central-1', tags: { team: 'ledger' } };
 const place = { id: 'vpc-0a1b2c3d', subnets: ['subnet-0a1b2c3d'], securityGroups: ['sg-0a1b2c3d'] };

@@ -3,11 +3,11 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { afterAll, expect, test } from '@jest/globals';
 import { App } from 'aws-cdk-lib';
-import { createAllStacks } from '../../../lib/stacks/all-stacks.ts';
-import { UNBUNDLED } from '../../../lib/steps/step-lambda.ts';
-import { createExampleApp } from '../../../scripts/document-permissions.ts';
-import { parseConfigForCdkDeploy } from '../../../src/config/for-deployment.ts';
-import { runProgram } from '../../../src/io/process/program.ts';
+import { parseConfigForCdkDeploy } from '#config/for-deployment.ts';
+import { runProgram } from '#io/process/program.ts';
+import { createAllStacks } from '#lib/stacks/all-stacks.ts';
+import { UNBUNDLED } from '#lib/steps/step-lambda.ts';
+import { createExampleApp } from '#scripts/document-permissions.ts';
 import { DEPLOYABLE } from '../../support/deployment/every-key.ts';
 import { describeWithEmulator } from '../../support/emulators/emulator.ts';
 

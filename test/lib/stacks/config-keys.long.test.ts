@@ -3,12 +3,12 @@ import { join } from 'node:path';
 import { expect, test } from '@jest/globals';
 import { App } from 'aws-cdk-lib';
 import { parse } from 'yaml';
-import { createAllStacks } from '../../../lib/stacks/all-stacks.ts';
-import { buildBackupProps } from '../../../lib/stacks/backup-props.ts';
-import { StepLambda, UNBUNDLED } from '../../../lib/steps/step-lambda.ts';
-import { parseConfigForCdkDeploy } from '../../../src/config/for-deployment.ts';
-import { buildJsonSchema } from '../../../src/config/json-schema.ts';
-import { getErrorMessage } from '../../../src/core/errors.ts';
+import { parseConfigForCdkDeploy } from '#config/for-deployment.ts';
+import { buildJsonSchema } from '#config/json-schema.ts';
+import { getErrorMessage } from '#core/errors.ts';
+import { createAllStacks } from '#lib/stacks/all-stacks.ts';
+import { buildBackupProps } from '#lib/stacks/backup-props.ts';
+import { StepLambda, UNBUNDLED } from '#lib/steps/step-lambda.ts';
 import { DEPLOYABLE, UNSUPPORTED } from '../../support/deployment/every-key.ts';
 import { listResources, type Properties } from '../../support/deployment/resources.ts';
 

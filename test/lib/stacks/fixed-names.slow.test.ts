@@ -1,10 +1,10 @@
 import { expect, test } from '@jest/globals';
 import { App } from 'aws-cdk-lib';
 import { Template } from 'aws-cdk-lib/assertions';
-import { createSecondVaultStack } from '../../../lib/copies/second-vault-stack.ts';
-import { createBackupStacks } from '../../../lib/stacks/backup-stacks.ts';
-import { UNBUNDLED } from '../../../lib/steps/step-lambda.ts';
-import { Config } from '../../../src/config/schema.ts';
+import { Config } from '#config/schema.ts';
+import { createSecondVaultStack } from '#lib/copies/second-vault-stack.ts';
+import { createBackupStacks } from '#lib/stacks/backup-stacks.ts';
+import { UNBUNDLED } from '#lib/steps/step-lambda.ts';
 import { BASE_CONFIG, ISOLATED_NODE, NODE, S3 } from '../../support/second-vault-stacks.ts';
 
 const chain = (name: string) => ({

@@ -1,10 +1,10 @@
 import { expect, test } from '@jest/globals';
 import { App } from 'aws-cdk-lib';
 import { Template } from 'aws-cdk-lib/assertions';
-import { createBackupStacks } from '../../../lib/stacks/backup-stacks.ts';
-import { UNBUNDLED } from '../../../lib/steps/step-lambda.ts';
-import { groupNodesIntoStacks } from '../../../src/config/aws/node-groups.ts';
-import { Config } from '../../../src/config/schema.ts';
+import { groupNodesIntoStacks } from '#config/aws/node-groups.ts';
+import { Config } from '#config/schema.ts';
+import { createBackupStacks } from '#lib/stacks/backup-stacks.ts';
+import { UNBUNDLED } from '#lib/steps/step-lambda.ts';
 import { onlyInLongRun } from '../../support/seeds.ts';
 
 /** That CloudFormation takes in one stack. */

@@ -6,11 +6,11 @@ import { App, CfnOutput, type Stack } from 'aws-cdk-lib';
 import { Template } from 'aws-cdk-lib/assertions';
 import type { PolicyStatement } from 'aws-cdk-lib/aws-iam';
 import { NIST80053R5Checks } from 'cdk-nag';
-import { ApiEvent } from '../../../lambdas/member-api/contract.ts';
-import { createAllStacks } from '../../../lib/stacks/all-stacks.ts';
-import { StepLambda, UNBUNDLED } from '../../../lib/steps/step-lambda.ts';
-import { moveToSecondAccount } from '../../../src/config/aws/second-account.ts';
-import { parseConfigForCdkDeploy } from '../../../src/config/for-deployment.ts';
+import { moveToSecondAccount } from '#config/aws/second-account.ts';
+import { parseConfigForCdkDeploy } from '#config/for-deployment.ts';
+import { ApiEvent } from '#lambdas/member-api/contract.ts';
+import { createAllStacks } from '#lib/stacks/all-stacks.ts';
+import { StepLambda, UNBUNDLED } from '#lib/steps/step-lambda.ts';
 import { S3 } from '../../support/second-vault-stacks.ts';
 
 const outdir = mkdtempSync(join(tmpdir(), 'ledgerhold-function-vpc-'));

@@ -1,8 +1,8 @@
 import { expect, test } from '@jest/globals';
 import { App } from 'aws-cdk-lib';
-import { createBackupStacks } from '../../../lib/stacks/backup-stacks.ts';
-import { UNBUNDLED } from '../../../lib/steps/step-lambda.ts';
-import { parseConfig } from '../../../src/config/parse.ts';
+import { parseConfig } from '#config/parse.ts';
+import { createBackupStacks } from '#lib/stacks/backup-stacks.ts';
+import { UNBUNDLED } from '#lib/steps/step-lambda.ts';
 
 const arn = (service: string, rest: string) => `arn:aws:${service}:eu-central-1:111111111111:${rest}`;
 const keyNumber = (n: number) => arn('kms', `key/00000000-0000-4000-8000-00000000000${n}`);

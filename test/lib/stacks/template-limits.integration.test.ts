@@ -5,12 +5,12 @@ import { afterAll, expect, test } from '@jest/globals';
 import { App, CfnOutput, CfnResource, Stack } from 'aws-cdk-lib';
 import { AccountRootPrincipal, PolicyStatement, Role } from 'aws-cdk-lib/aws-iam';
 import { DatabaseCluster } from 'aws-cdk-lib/aws-rds';
-import { Ledgerhold } from '../../../lib/cdk.ts';
-import { buildEcsPermissions } from '../../../lib/operator/ecs-deployment.ts';
-import { shortenToPrefixes } from '../../../lib/operator/fleet-grants.ts';
-import { watchPolicyCount } from '../../../lib/permissions/policy-limits.ts';
-import { enforceTemplateLimits } from '../../../lib/stacks/template-limits.ts';
-import { UNBUNDLED } from '../../../lib/steps/step-lambda.ts';
+import { Ledgerhold } from '#lib/cdk.ts';
+import { buildEcsPermissions } from '#lib/operator/ecs-deployment.ts';
+import { shortenToPrefixes } from '#lib/operator/fleet-grants.ts';
+import { watchPolicyCount } from '#lib/permissions/policy-limits.ts';
+import { enforceTemplateLimits } from '#lib/stacks/template-limits.ts';
+import { UNBUNDLED } from '#lib/steps/step-lambda.ts';
 
 const outdir = mkdtempSync(join(tmpdir(), 'ledgerhold-limits-'));
 afterAll(() => rmSync(outdir, { recursive: true }));

@@ -5,9 +5,9 @@ import { afterAll, expect, test } from '@jest/globals';
 import { App, CfnOutput, CrossStackReferences, NestedStack, ReferenceStrength, Stack } from 'aws-cdk-lib';
 import { CfnDBCluster, CfnDBInstance, DatabaseCluster, DatabaseInstance } from 'aws-cdk-lib/aws-rds';
 import { DEFAULT_CROSS_STACK_REFERENCES } from 'aws-cdk-lib/cx-api';
-import { Ledgerhold } from '../../../lib/cdk.ts';
-import { refuseWeakDatabases } from '../../../lib/stacks/weak-references.ts';
-import { UNBUNDLED } from '../../../lib/steps/step-lambda.ts';
+import { Ledgerhold } from '#lib/cdk.ts';
+import { refuseWeakDatabases } from '#lib/stacks/weak-references.ts';
+import { UNBUNDLED } from '#lib/steps/step-lambda.ts';
 
 const outdir = mkdtempSync(join(tmpdir(), 'ledgerhold-references-'));
 afterAll(() => rmSync(outdir, { recursive: true }));

@@ -6,10 +6,10 @@ import { App, Duration, Stack } from 'aws-cdk-lib';
 import { type IVpc, Vpc } from 'aws-cdk-lib/aws-ec2';
 import { DatabaseInstance, DatabaseInstanceEngine } from 'aws-cdk-lib/aws-rds';
 import { parse } from 'yaml';
-import { Ledgerhold, MemberBucket } from '../../../lib/cdk.ts';
-import { createAllStacks } from '../../../lib/stacks/all-stacks.ts';
-import { UNBUNDLED } from '../../../lib/steps/step-lambda.ts';
-import { parseConfig } from '../../../src/config/parse.ts';
+import { parseConfig } from '#config/parse.ts';
+import { Ledgerhold, MemberBucket } from '#lib/cdk.ts';
+import { createAllStacks } from '#lib/stacks/all-stacks.ts';
+import { UNBUNDLED } from '#lib/steps/step-lambda.ts';
 import { getReleasedExample } from '../../support/released.ts';
 
 interface Resource {

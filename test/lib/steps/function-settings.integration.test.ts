@@ -4,11 +4,11 @@ import { join } from 'node:path';
 import { afterAll, expect, test } from '@jest/globals';
 import { App, CfnParameter, Stack } from 'aws-cdk-lib';
 import type { CfnFunction } from 'aws-cdk-lib/aws-lambda';
-import { buildBackupProps, type GroupProps } from '../../../lib/stacks/backup-props.ts';
-import { GroupBackup } from '../../../lib/stacks/group-backup.ts';
-import { buildSettingsVariable } from '../../../lib/steps/settings-variable.ts';
-import { StepLambda, UNBUNDLED } from '../../../lib/steps/step-lambda.ts';
-import { parseConfigForCdkDeploy } from '../../../src/config/for-deployment.ts';
+import { parseConfigForCdkDeploy } from '#config/for-deployment.ts';
+import { buildBackupProps, type GroupProps } from '#lib/stacks/backup-props.ts';
+import { GroupBackup } from '#lib/stacks/group-backup.ts';
+import { buildSettingsVariable } from '#lib/steps/settings-variable.ts';
+import { StepLambda, UNBUNDLED } from '#lib/steps/step-lambda.ts';
 
 const outdir = mkdtempSync(join(tmpdir(), 'ledgerhold-function-settings-'));
 afterAll(() => rmSync(outdir, { recursive: true }));

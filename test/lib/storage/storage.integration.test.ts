@@ -2,8 +2,8 @@ import { expect, test } from '@jest/globals';
 import { App, Stack } from 'aws-cdk-lib';
 import { Template } from 'aws-cdk-lib/assertions';
 import { AccountRootPrincipal, Role } from 'aws-cdk-lib/aws-iam';
-import { Storage } from '../../../lib/storage/storage.ts';
-import { NetworkName } from '../../../src/core/names.ts';
+import { NetworkName } from '#core/names.ts';
+import { Storage } from '#lib/storage/storage.ts';
 
 test('a role in another Region may use the bucket’s key through S3 in the vault’s Region', () => {
   const app = new App();

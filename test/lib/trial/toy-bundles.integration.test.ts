@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, test } from '@jest/globals';
 import { App, Stack } from 'aws-cdk-lib';
-import { ToyLedger } from '../../../lib/trial/toy-ledger.ts';
+import { ToyLedger } from '#lib/trial/toy-ledger.ts';
 
 test('the trial’s functions load from their bundles alone', () => {
   using folder = mkdtempDisposableSync(join(tmpdir(), 'ledgerhold-toy-'));

@@ -1,5 +1,5 @@
 import { expect, test } from '@jest/globals';
-import { withHangingDiskGuard } from '../../../src/local/disk/hanging-disk.ts';
+import { withHangingDiskGuard } from '#local/disk/hanging-disk.ts';
 import { FakeTime } from '../../fakes/fake-time.ts';
 
 const NEVER = AbortSignal.any([]);

@@ -2,8 +2,8 @@ import { mkdtemp, rm, stat, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
-import { refillReserveFile, withReserveReleaseOnDiskFull } from '../../../src/local/disk/reserve.ts';
-import { createFolderJanitor, createFolderVault } from '../../../src/local/folder/folder-vault.ts';
+import { refillReserveFile, withReserveReleaseOnDiskFull } from '#local/disk/reserve.ts';
+import { createFolderJanitor, createFolderVault } from '#local/folder/folder-vault.ts';
 import { describeWithMount, withSmallDisk } from '../../support/small-disk.ts';
 
 let folder = '';

@@ -5,11 +5,7 @@ import { mkdir, mkdtemp, readdir, rm, utimes, writeFile } from 'node:fs/promises
 import { hostname, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
-import {
-  isOtherProcessTesting,
-  removeAbandonedTestFolders,
-  withTestFolder,
-} from '../../../src/local/disk/test-folder.ts';
+import { isOtherProcessTesting, removeAbandonedTestFolders, withTestFolder } from '#local/disk/test-folder.ts';
 import { pollUntilDefined } from '../../support/processes.ts';
 
 let parent: string;

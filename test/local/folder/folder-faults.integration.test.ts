@@ -6,10 +6,10 @@ import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
-import { type StoredObject, VaultUnavailable } from '../../../src/core/vault.ts';
-import { isSameFileSystem, readFreeBytes } from '../../../src/local/disk/disk.ts';
-import { createFolderJanitor, createFolderVault } from '../../../src/local/folder/folder-vault.ts';
-import { InvalidKey, UNFINISHED } from '../../../src/vault/layout/keys.ts';
+import { type StoredObject, VaultUnavailable } from '#core/vault.ts';
+import { isSameFileSystem, readFreeBytes } from '#local/disk/disk.ts';
+import { createFolderJanitor, createFolderVault } from '#local/folder/folder-vault.ts';
+import { InvalidKey, UNFINISHED } from '#vault/layout/keys.ts';
 
 const run = promisify(execFile);
 const hello = Buffer.from('hello');

@@ -2,8 +2,8 @@ import { mkdirSync, mkdtempSync, rmSync, utimesSync, writeFileSync } from 'node:
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, jest, test } from '@jest/globals';
-import { listFolderKeys } from '../../../src/local/folder/folder-names.ts';
-import { createFolderTree } from '../../../src/local/folder/folder-tree.ts';
+import { listFolderKeys } from '#local/folder/folder-names.ts';
+import { createFolderTree } from '#local/folder/folder-tree.ts';
 
 let root: string;
 beforeEach(() => {

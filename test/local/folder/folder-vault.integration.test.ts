@@ -3,7 +3,7 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
-import { createFolderJanitor, createFolderVault } from '../../../src/local/folder/folder-vault.ts';
+import { createFolderJanitor, createFolderVault } from '#local/folder/folder-vault.ts';
 import { behavesLikeAVault } from '../../conformance/behaves-like-a-vault.ts';
 
 behavesLikeAVault('a folder', async () => {

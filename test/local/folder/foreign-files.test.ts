@@ -2,10 +2,10 @@ import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
-import { createFolderVault } from '../../../src/local/folder/folder-vault.ts';
-import { assertOnlyVaultFiles } from '../../../src/local/folder/foreign-files.ts';
-import { listKeys } from '../../../src/vault/access/listing.ts';
-import * as layout from '../../../src/vault/layout/layout.ts';
+import { createFolderVault } from '#local/folder/folder-vault.ts';
+import { assertOnlyVaultFiles } from '#local/folder/foreign-files.ts';
+import { listKeys } from '#vault/access/listing.ts';
+import * as layout from '#vault/layout/layout.ts';
 
 let folder: string;
 beforeEach(async () => {

@@ -6,8 +6,8 @@ import { afterEach, beforeEach, expect, jest, test } from '@jest/globals';
 const { mkdir, mkdtemp, readdir, rm, symlink, writeFile } = fs;
 const open = jest.fn(fs.open);
 jest.unstable_mockModule('node:fs/promises', () => ({ ...fs, open }));
-const { createFolderDestination } = await import('../../../src/local/members/folder-destination.ts');
-const { assertFileSystemSupportsVault } = await import('../../../src/local/folder/probe-disk.ts');
+const { createFolderDestination } = await import('#local/members/folder-destination.ts');
+const { assertFileSystemSupportsVault } = await import('#local/folder/probe-disk.ts');
 
 let home: string;
 beforeEach(async () => {

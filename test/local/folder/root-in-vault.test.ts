@@ -2,9 +2,9 @@ import { chownSync, mkdtempDisposableSync, readdirSync, statSync } from 'node:fs
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, test } from '@jest/globals';
-import { refillReserveFile } from '../../../src/local/disk/reserve.ts';
-import { createFolderVault } from '../../../src/local/folder/folder-vault.ts';
-import { createJsonStore } from '../../../src/local/state/json-store.ts';
+import { refillReserveFile } from '#local/disk/reserve.ts';
+import { createFolderVault } from '#local/folder/folder-vault.ts';
+import { createJsonStore } from '#local/state/json-store.ts';
 
 const testAsRoot = process.getuid?.() === 0 ? test : test.skip;
 

@@ -4,14 +4,14 @@ import { chmodSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync }
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
-import { computeKeyFingerprint, verifySignature } from '../../../src/io/crypto/signatures.ts';
+import { computeKeyFingerprint, verifySignature } from '#io/crypto/signatures.ts';
 import {
   createKeyFileSigner,
   generateSigningKeyFile,
   isAccessibleToOthers,
   KeyFileExposed,
   KeyFileUnusable,
-} from '../../../src/local/keys/key-file-signer.ts';
+} from '#local/keys/key-file-signer.ts';
 import { captureRejection, dumpError } from '../../support/errors.ts';
 
 let folder: string;

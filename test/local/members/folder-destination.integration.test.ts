@@ -3,16 +3,16 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { Readable } from 'node:stream';
 import { describe, expect, test } from '@jest/globals';
-import type { Destination } from '../../../src/core/members/delivery.ts';
-import { getMemberPrefix } from '../../../src/core/names.ts';
-import { VaultUnavailable } from '../../../src/core/vault.ts';
-import { sha256 } from '../../../src/io/crypto/digest.ts';
+import type { Destination } from '#core/members/delivery.ts';
+import { getMemberPrefix } from '#core/names.ts';
+import { VaultUnavailable } from '#core/vault.ts';
+import { sha256 } from '#io/crypto/digest.ts';
 import {
   createFolderDestination,
   type FolderOptions,
   toMemberDiskFullError,
-} from '../../../src/local/members/folder-destination.ts';
-import { SealedFiles } from '../../../src/local/members/sealed-files.ts';
+} from '#local/members/folder-destination.ts';
+import { SealedFiles } from '#local/members/sealed-files.ts';
 import { behavesLikeADestination } from '../../conformance/behaves-like-a-destination.ts';
 
 const folder = async (options?: FolderOptions) => {

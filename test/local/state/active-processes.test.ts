@@ -2,7 +2,7 @@ import { mkdtemp, readdir, rm, utimes, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
-import { createActivityCounter } from '../../../src/local/state/active-processes.ts';
+import { createActivityCounter } from '#local/state/active-processes.ts';
 
 let folder: string;
 

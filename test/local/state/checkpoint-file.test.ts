@@ -2,8 +2,8 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'n
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
-import { Checkpoint } from '../../../src/core/verify/checkpoint.ts';
-import { createSignedCheckpointStore } from '../../../src/local/state/checkpoint-file.ts';
+import { Checkpoint } from '#core/verify/checkpoint.ts';
+import { createSignedCheckpointStore } from '#local/state/checkpoint-file.ts';
 import { generateKeys } from '../../support/sets/toy-sets.ts';
 
 const VAULT = 'file:///vault';

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
 import * as fc from 'fast-check';
-import { appendProgress, readProgress, removeAbandonedProgress } from '../../../src/local/state/progress-file.ts';
+import { appendProgress, readProgress, removeAbandonedProgress } from '#local/state/progress-file.ts';
 
 let folder: string;
 beforeEach(async () => {

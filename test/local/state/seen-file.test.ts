@@ -11,11 +11,11 @@ import {
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
-import { toCanonicalBytes } from '../../../src/core/canonical.ts';
-import { Instant, NetworkName, Seq, Sha256 } from '../../../src/core/names.ts';
-import { buildSeenRecord, mergeSeenRecords, type Seen } from '../../../src/core/verify/seen.ts';
-import { readSeenFile, SeenNotKept, SeenUnreadable, updateSeenFile } from '../../../src/local/state/seen-file.ts';
-import { UnknownFormat } from '../../../src/vault/logs/documents.ts';
+import { toCanonicalBytes } from '#core/canonical.ts';
+import { Instant, NetworkName, Seq, Sha256 } from '#core/names.ts';
+import { buildSeenRecord, mergeSeenRecords, type Seen } from '#core/verify/seen.ts';
+import { readSeenFile, SeenNotKept, SeenUnreadable, updateSeenFile } from '#local/state/seen-file.ts';
+import { UnknownFormat } from '#vault/logs/documents.ts';
 
 let folder: string;
 let file: string;

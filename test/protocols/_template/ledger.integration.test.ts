@@ -2,8 +2,8 @@ import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
-import { generateSigningKeyFile } from '../../../src/local/keys/key-file-signer.ts';
-import { templateLedger } from '../../../src/protocols/_template/ledger.ts';
+import { generateSigningKeyFile } from '#local/keys/key-file-signer.ts';
+import { templateLedger } from '#protocols/_template/ledger.ts';
 import { loadCliWithLedger } from '../../support/cli/with-ledger.ts';
 
 const config = (more = '') => `network: acme

@@ -1,5 +1,5 @@
-import { templateLedger } from '../../../src/protocols/_template/ledger.ts';
-import { template } from '../../../src/protocols/_template/template.ts';
+import { templateLedger } from '#protocols/_template/ledger.ts';
+import { template } from '#protocols/_template/template.ts';
 import { behavesLikeALedger } from '../../conformance/behaves-like-a-ledger.ts';
 import { behavesLikeAProtocol } from '../../conformance/behaves-like-a-protocol.ts';
 import { buildRows } from '../../support/sets/canton-facts.ts';

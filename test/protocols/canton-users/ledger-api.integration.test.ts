@@ -1,12 +1,12 @@
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from '@jest/globals';
-import type { Artifact } from '../../../src/core/sets/receipts.ts';
-import { createGuardedHttp } from '../../../src/io/http/http.ts';
-import { createOriginAllowlist } from '../../../src/io/http/http-guard.ts';
-import { captureUsers, fetchUsersDocument } from '../../../src/protocols/canton-users/capture.ts';
-import { parseUsersDocument } from '../../../src/protocols/canton-users/document.ts';
-import { createLedgerApi, type LedgerApi } from '../../../src/protocols/canton-users/ledger-api.ts';
-import type { FetchPorts } from '../../../src/protocols/contracts/fetched.ts';
-import type { Login } from '../../../src/protocols/shared/login.ts';
+import type { Artifact } from '#core/sets/receipts.ts';
+import { createGuardedHttp } from '#io/http/http.ts';
+import { createOriginAllowlist } from '#io/http/http-guard.ts';
+import { captureUsers, fetchUsersDocument } from '#protocols/canton-users/capture.ts';
+import { parseUsersDocument } from '#protocols/canton-users/document.ts';
+import { createLedgerApi, type LedgerApi } from '#protocols/canton-users/ledger-api.ts';
+import type { FetchPorts } from '#protocols/contracts/fetched.ts';
+import type { Login } from '#protocols/shared/login.ts';
 import {
   addParty,
   addUser,

@@ -2,10 +2,10 @@ import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } from '@jest/globals';
-import { generateAgeIdentity } from '../../../src/io/crypto/age.ts';
-import { generateSigningKeyFile } from '../../../src/local/keys/key-file-signer.ts';
-import { cantonUsers } from '../../../src/protocols/canton-users/canton-users.ts';
-import { cantonUsersLedger } from '../../../src/protocols/canton-users/ledger.ts';
+import { generateAgeIdentity } from '#io/crypto/age.ts';
+import { generateSigningKeyFile } from '#local/keys/key-file-signer.ts';
+import { cantonUsers } from '#protocols/canton-users/canton-users.ts';
+import { cantonUsersLedger } from '#protocols/canton-users/ledger.ts';
 import { behavesLikeALedger } from '../../conformance/behaves-like-a-ledger.ts';
 import { behavesLikeAProtocol } from '../../conformance/behaves-like-a-protocol.ts';
 import {

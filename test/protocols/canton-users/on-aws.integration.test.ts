@@ -1,14 +1,10 @@
 import { expect, test } from '@jest/globals';
-import { CaptureSource } from '../../../src/core/aws/capture-sources.ts';
-import type { Artifact } from '../../../src/core/sets/receipts.ts';
-import { createGuardedHttp } from '../../../src/io/http/http.ts';
-import { createOriginAllowlist } from '../../../src/io/http/http-guard.ts';
-import {
-  cantonUsersOnAws,
-  explainUsersNotOnAws,
-  getUsersAwsCaptureSource,
-} from '../../../src/protocols/canton-users/on-aws.ts';
-import { CantonUsersNode } from '../../../src/protocols/canton-users/schema.ts';
+import { CaptureSource } from '#core/aws/capture-sources.ts';
+import type { Artifact } from '#core/sets/receipts.ts';
+import { createGuardedHttp } from '#io/http/http.ts';
+import { createOriginAllowlist } from '#io/http/http-guard.ts';
+import { cantonUsersOnAws, explainUsersNotOnAws, getUsersAwsCaptureSource } from '#protocols/canton-users/on-aws.ts';
+import { CantonUsersNode } from '#protocols/canton-users/schema.ts';
 import { startLedgerApi } from '../../fakes/canton/ledger-api.ts';
 import { readRequestBody, serve } from '../../support/loopback.ts';
 

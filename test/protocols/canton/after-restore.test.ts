@@ -1,7 +1,7 @@
 import { describe, expect, test } from '@jest/globals';
-import type { FactRow, Facts } from '../../../src/core/sets/facts.ts';
-import { describeSynchronizerUpgradeSinceSet } from '../../../src/protocols/canton/upgrades.ts';
-import { deduplicationWaits } from '../../../src/protocols/canton/waits.ts';
+import type { FactRow, Facts } from '#core/sets/facts.ts';
+import { describeSynchronizerUpgradeSinceSet } from '#protocols/canton/upgrades.ts';
+import { deduplicationWaits } from '#protocols/canton/waits.ts';
 
 const old = 'sync::1220aa::34-0';
 const current = 'sync::1220aa::35-1';

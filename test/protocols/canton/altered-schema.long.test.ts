@@ -1,12 +1,12 @@
 import { createReadStream } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
-import { evaluateInvariants, type Reading } from '../../../src/core/sets/positions.ts';
-import { parseConnection } from '../../../src/io/postgres/connection.ts';
-import { queryDatabaseFacts } from '../../../src/io/postgres/restore.ts';
-import type { ThrowawayPostgres } from '../../../src/io/postgres/servers/server.ts';
-import { openSession } from '../../../src/io/postgres/sessions/session.ts';
-import { canton } from '../../../src/protocols/canton/canton.ts';
+import { evaluateInvariants, type Reading } from '#core/sets/positions.ts';
+import { parseConnection } from '#io/postgres/connection.ts';
+import { queryDatabaseFacts } from '#io/postgres/restore.ts';
+import type { ThrowawayPostgres } from '#io/postgres/servers/server.ts';
+import { openSession } from '#io/postgres/sessions/session.ts';
+import { canton } from '#protocols/canton/canton.ts';
 import { restoreDump } from '../../support/postgres/restore-dump.ts';
 import { startTestPostgres } from '../../support/postgres/test-server.ts';
 import { describeWithPostgres } from '../../support/postgres.ts';

@@ -1,12 +1,8 @@
 import { expect, test } from '@jest/globals';
-import {
-  buildInventoryNotes,
-  describeForgottenKeyChanges,
-  getBackupInventory,
-} from '../../../src/core/rotation/inventory.ts';
-import { selectKeyChanges } from '../../../src/core/rotation/key-log.ts';
-import { buildKeyLog, listAnnouncedKeys } from '../../../src/protocols/canton/announced-keys.ts';
-import { queryInventory } from '../../../src/protocols/canton/inventory.ts';
+import { buildInventoryNotes, describeForgottenKeyChanges, getBackupInventory } from '#core/rotation/inventory.ts';
+import { selectKeyChanges } from '#core/rotation/key-log.ts';
+import { buildKeyLog, listAnnouncedKeys } from '#protocols/canton/announced-keys.ts';
+import { queryInventory } from '#protocols/canton/inventory.ts';
 import { encodeKeyMapping, generatePublicKey } from '../../support/sets/key-mappings.ts';
 import { bytea, NAMESPACE } from '../../support/sets/participant-rows.ts';
 import { queryRows } from '../../support/sets/row-facts.ts';

@@ -1,11 +1,11 @@
 import { expect, test } from '@jest/globals';
-import { selectComponentDatabaseReading } from '../../../lambdas/drill-check/evaluate.ts';
-import { buildReaderSourceLinks, type Part } from '../../../src/core/restore/fit.ts';
-import type { Facts } from '../../../src/core/sets/facts.ts';
-import { evaluateInvariants, matchesRecordedReading, Reading } from '../../../src/core/sets/positions.ts';
-import { listPositionDrops } from '../../../src/core/sets/rollback.ts';
-import { canton } from '../../../src/protocols/canton/canton.ts';
-import { spliceSv } from '../../../src/protocols/splice-sv/splice-sv.ts';
+import { buildReaderSourceLinks, type Part } from '#core/restore/fit.ts';
+import type { Facts } from '#core/sets/facts.ts';
+import { evaluateInvariants, matchesRecordedReading, Reading } from '#core/sets/positions.ts';
+import { listPositionDrops } from '#core/sets/rollback.ts';
+import { selectComponentDatabaseReading } from '#lambdas/drill-check/evaluate.ts';
+import { canton } from '#protocols/canton/canton.ts';
+import { spliceSv } from '#protocols/splice-sv/splice-sv.ts';
 import { loadRecordedFacts } from '../../support/sets/canton-facts.ts';
 
 const buildPqs = (offset: string | null): Facts => ({

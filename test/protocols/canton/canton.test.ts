@@ -1,7 +1,7 @@
 import { describe, expect, test } from '@jest/globals';
-import type { Facts } from '../../../src/core/sets/facts.ts';
-import { evaluateInvariants } from '../../../src/core/sets/positions.ts';
-import { canton } from '../../../src/protocols/canton/canton.ts';
+import type { Facts } from '#core/sets/facts.ts';
+import { evaluateInvariants } from '#core/sets/positions.ts';
+import { canton } from '#protocols/canton/canton.ts';
 import { behavesLikeAProtocol } from '../../conformance/behaves-like-a-protocol.ts';
 import {
   buildLedgerFacts,

@@ -1,6 +1,6 @@
 import { expect, test } from '@jest/globals';
-import { findHealthProblem } from '../../../src/protocols/canton/health.ts';
-import type { HealthRequest } from '../../../src/protocols/protocol.ts';
+import { findHealthProblem } from '#protocols/canton/health.ts';
+import type { HealthRequest } from '#protocols/protocol.ts';
 
 test.each([
   ['connected-synchronizer : Not Initialized'],

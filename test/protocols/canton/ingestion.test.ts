@@ -1,5 +1,5 @@
 import { expect, test } from '@jest/globals';
-import { queryIngestion } from '../../../src/protocols/canton/ingestion.ts';
+import { queryIngestion } from '#protocols/canton/ingestion.ts';
 import { queryRows } from '../../support/sets/row-facts.ts';
 
 /** Bob was offboarded. `queryRows` compares decimals, so these offsets have no letter in hexadecimal. */

@@ -1,6 +1,6 @@
 import { expect, test } from '@jest/globals';
-import type { FactRow } from '../../../src/core/sets/facts.ts';
-import { readPrivateKeyIds } from '../../../src/protocols/canton/keys.ts';
+import type { FactRow } from '#core/sets/facts.ts';
+import { readPrivateKeyIds } from '#protocols/canton/keys.ts';
 
 const rows = (...given: FactRow[]) => [{ schema: 'public', status: 'rows', rows: given } as const];
 

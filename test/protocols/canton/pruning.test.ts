@@ -1,11 +1,11 @@
 import { createReadStream } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from '@jest/globals';
-import { narrowRangeNotes } from '../../../src/core/history/range.ts';
-import type { Facts } from '../../../src/core/sets/facts.ts';
-import { summarizeDump } from '../../../src/io/postgres/dumps/reader.ts';
-import { buildPruningNotes, isPruning, queryPruningNotes } from '../../../src/protocols/canton/pruning.ts';
-import { recognizeDatabase } from '../../../src/protocols/canton/recognize.ts';
+import { narrowRangeNotes } from '#core/history/range.ts';
+import type { Facts } from '#core/sets/facts.ts';
+import { summarizeDump } from '#io/postgres/dumps/reader.ts';
+import { buildPruningNotes, isPruning, queryPruningNotes } from '#protocols/canton/pruning.ts';
+import { recognizeDatabase } from '#protocols/canton/recognize.ts';
 import { buildAppFacts, buildLedgerFacts, buildRows, loadRecordedFacts } from '../../support/sets/canton-facts.ts';
 
 const BOUND = 'lapi_parameters.participant_pruned_up_to_inclusive';

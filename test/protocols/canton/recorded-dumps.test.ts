@@ -1,10 +1,10 @@
 import { createReadStream, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from '@jest/globals';
-import { evaluateInvariants } from '../../../src/core/sets/positions.ts';
-import { summarizeDump } from '../../../src/io/postgres/dumps/reader.ts';
-import { canton } from '../../../src/protocols/canton/canton.ts';
-import { splice } from '../../../src/protocols/splice/splice.ts';
+import { evaluateInvariants } from '#core/sets/positions.ts';
+import { summarizeDump } from '#io/postgres/dumps/reader.ts';
+import { canton } from '#protocols/canton/canton.ts';
+import { splice } from '#protocols/splice/splice.ts';
 import { CANTON_ROLES, type CantonRole, loadRecordedFacts } from '../../support/sets/canton-facts.ts';
 
 const fixtures = process.env['LEDGERHOLD_FIXTURES'];

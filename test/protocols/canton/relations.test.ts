@@ -1,10 +1,10 @@
 import { describe, expect, test } from '@jest/globals';
-import type { Facts } from '../../../src/core/sets/facts.ts';
-import { evaluateInvariants, type KnownReading, matchesRecordedReading } from '../../../src/core/sets/positions.ts';
-import { checkDumpsRestorableTogether } from '../../../src/features/verify/check-dumps.ts';
-import { canton } from '../../../src/protocols/canton/canton.ts';
-import type { Protocol } from '../../../src/protocols/protocol.ts';
-import { splice } from '../../../src/protocols/splice/splice.ts';
+import type { Facts } from '#core/sets/facts.ts';
+import { evaluateInvariants, type KnownReading, matchesRecordedReading } from '#core/sets/positions.ts';
+import { checkDumpsRestorableTogether } from '#features/verify/check-dumps.ts';
+import { canton } from '#protocols/canton/canton.ts';
+import type { Protocol } from '#protocols/protocol.ts';
+import { splice } from '#protocols/splice/splice.ts';
 import {
   buildAppFacts,
   buildLedgerFacts,

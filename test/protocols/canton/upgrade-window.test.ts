@@ -1,5 +1,5 @@
 import { expect, test } from '@jest/globals';
-import { queryUpgradeWindowNote } from '../../../src/protocols/canton/upgrade-window.ts';
+import { queryUpgradeWindowNote } from '#protocols/canton/upgrade-window.ts';
 import { queryRows } from '../../support/sets/row-facts.ts';
 
 /** A participant that knows a successor. `events`: the indexes of the generations from which it has events. */

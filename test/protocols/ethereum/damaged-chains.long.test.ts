@@ -1,7 +1,7 @@
 import { RLP } from '@ethereumjs/rlp';
 import { beforeAll, describe, expect, test } from '@jest/globals';
 import * as fc from 'fast-check';
-import { createKeccak256, type Keccak } from '../../../src/protocols/ethereum/blocks/keccak.ts';
+import { createKeccak256, type Keccak } from '#protocols/ethereum/blocks/keccak.ts';
 import {
   buildIbft2Seal,
   buildIbftSeal,

@@ -1,11 +1,7 @@
 import { beforeAll, describe, expect, test } from '@jest/globals';
-import { createKeccak256 } from '../../../src/protocols/ethereum/blocks/keccak.ts';
-import { splitBlocks } from '../../../src/protocols/ethereum/blocks/split-blocks.ts';
-import {
-  type ExpectedRange,
-  verifyBlockStream,
-  verifyRangeFile,
-} from '../../../src/protocols/ethereum/export-range.ts';
+import { createKeccak256 } from '#protocols/ethereum/blocks/keccak.ts';
+import { splitBlocks } from '#protocols/ethereum/blocks/split-blocks.ts';
+import { type ExpectedRange, verifyBlockStream, verifyRangeFile } from '#protocols/ethereum/export-range.ts';
 import { buildQbftSeal, buildToyChain, type ToyChain } from '../../support/chain/toy-chain.ts';
 import { buildBranch } from '../../support/chain/toy-network.ts';
 

@@ -1,10 +1,10 @@
 import { expect, test } from '@jest/globals';
-import { MAX_BLOCK_LIST_ITEMS, MAX_BLOCK_SEALS } from '../../../src/core/parsing/input-limits.ts';
-import { createKeccak256 } from '../../../src/protocols/ethereum/blocks/keccak.ts';
-import { readItemOffsets } from '../../../src/protocols/ethereum/blocks/rlp.ts';
-import { encodeRlp } from '../../../src/protocols/ethereum/blocks/rlp-write.ts';
-import { readEraBlocks } from '../../../src/protocols/ethereum/files/era-blocks.ts';
-import { wrapRlpList } from '../../../src/protocols/ethereum/files/receipts.ts';
+import { MAX_BLOCK_LIST_ITEMS, MAX_BLOCK_SEALS } from '#core/parsing/input-limits.ts';
+import { createKeccak256 } from '#protocols/ethereum/blocks/keccak.ts';
+import { readItemOffsets } from '#protocols/ethereum/blocks/rlp.ts';
+import { encodeRlp } from '#protocols/ethereum/blocks/rlp-write.ts';
+import { readEraBlocks } from '#protocols/ethereum/files/era-blocks.ts';
+import { wrapRlpList } from '#protocols/ethereum/files/receipts.ts';
 import { verifySealedChain } from '../../support/chain/sealed-chain.ts';
 import { buildQbftSeal, buildToyChain } from '../../support/chain/toy-chain.ts';
 

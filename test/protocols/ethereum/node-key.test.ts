@@ -1,7 +1,7 @@
 import { generateKeyPairSync } from 'node:crypto';
 import { describe, expect, test } from '@jest/globals';
-import { deriveNodeId } from '../../../src/protocols/ethereum/nodes/node-id.ts';
-import { findNodeKeys } from '../../../src/protocols/ethereum/nodes/node-key.ts';
+import { deriveNodeId } from '#protocols/ethereum/nodes/node-id.ts';
+import { findNodeKeys } from '#protocols/ethereum/nodes/node-key.ts';
 
 describe.each(['secp256k1', 'prime256v1'])('a key on %s', (namedCurve) => {
   const { privateKey, publicKey } = generateKeyPairSync('ec', { namedCurve });

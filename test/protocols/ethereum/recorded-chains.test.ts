@@ -4,12 +4,12 @@ import { join } from 'node:path';
 import { createBlockHeaderFromRLP } from '@ethereumjs/block';
 import { Common, Hardfork, Mainnet } from '@ethereumjs/common';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
-import { computeBlockHash } from '../../../src/protocols/ethereum/blocks/hash.ts';
-import { getCandidateHashRules, HASH_RULES } from '../../../src/protocols/ethereum/blocks/hash-rules.ts';
-import { createKeccak256, type Keccak, toHex } from '../../../src/protocols/ethereum/blocks/keccak.ts';
-import { createEmptyBlockLayout, parseBlockOffsetsIntoLayout } from '../../../src/protocols/ethereum/blocks/layout.ts';
-import { createBlockSplitter } from '../../../src/protocols/ethereum/blocks/splitter.ts';
-import { verifyChainFile } from '../../../src/protocols/ethereum/verify-file.ts';
+import { computeBlockHash } from '#protocols/ethereum/blocks/hash.ts';
+import { getCandidateHashRules, HASH_RULES } from '#protocols/ethereum/blocks/hash-rules.ts';
+import { createKeccak256, type Keccak, toHex } from '#protocols/ethereum/blocks/keccak.ts';
+import { createEmptyBlockLayout, parseBlockOffsetsIntoLayout } from '#protocols/ethereum/blocks/layout.ts';
+import { createBlockSplitter } from '#protocols/ethereum/blocks/splitter.ts';
+import { verifyChainFile } from '#protocols/ethereum/verify-file.ts';
 import {
   describeRecordedChains,
   describeWithRecordings,

@@ -1,5 +1,5 @@
 import { expect, test } from '@jest/globals';
-import { getChannelId, hideRevocationCount } from '../../../src/protocols/lightning/channel-record.ts';
+import { getChannelId, hideRevocationCount } from '#protocols/lightning/channel-record.ts';
 import { CHANNEL_ID, writeChannelRecord } from '../../fakes/lightning/channel-record.ts';
 
 const write = (revocations: number | undefined, secrets?: number, address?: string) =>

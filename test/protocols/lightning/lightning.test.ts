@@ -1,5 +1,5 @@
-import { lightningLedger } from '../../../src/protocols/lightning/ledger.ts';
-import { lightning } from '../../../src/protocols/lightning/lightning.ts';
+import { lightningLedger } from '#protocols/lightning/ledger.ts';
+import { lightning } from '#protocols/lightning/lightning.ts';
 import { behavesLikeALedger } from '../../conformance/behaves-like-a-ledger.ts';
 import { behavesLikeAProtocol } from '../../conformance/behaves-like-a-protocol.ts';
 

@@ -2,11 +2,7 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join, resolve } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
-import {
-  getDatabasePath,
-  getLastOptionValue,
-  readLightningdConfig,
-} from '../../../src/protocols/lightning/lightningd-config.ts';
+import { getDatabasePath, getLastOptionValue, readLightningdConfig } from '#protocols/lightning/lightningd-config.ts';
 
 describe('the config of lightningd', () => {
   let home: string;

@@ -1,11 +1,7 @@
 import { randomBytes } from 'node:crypto';
 import { describe, expect, test } from '@jest/globals';
 import * as fc from 'fast-check';
-import {
-  deriveNodeId,
-  deriveNodeIdReadingFromSecret,
-  detectSecretFormat,
-} from '../../../src/protocols/lightning/secret.ts';
+import { deriveNodeId, deriveNodeIdReadingFromSecret, detectSecretFormat } from '#protocols/lightning/secret.ts';
 
 const words = (text: string, mark: Uint8Array = Buffer.alloc(32)): Buffer => Buffer.concat([mark, Buffer.from(text)]);
 const ABANDON = `${'abandon '.repeat(11)}about`;

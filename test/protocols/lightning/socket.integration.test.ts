@@ -6,9 +6,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
 import * as z from 'zod';
-import { assertNodeStopped } from '../../../src/features/lightning/node-running.ts';
-import { createLightningRpc } from '../../../src/protocols/lightning/rpc.ts';
-import { findSocket } from '../../../src/protocols/lightning/socket.ts';
+import { assertNodeStopped } from '#features/lightning/node-running.ts';
+import { createLightningRpc } from '#protocols/lightning/rpc.ts';
+import { findSocket } from '#protocols/lightning/socket.ts';
 
 let base: string;
 let folder: string;

@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { expect, test } from '@jest/globals';
-import { derivePrivateKeyAddress, deriveScriptAddress } from '../../../src/protocols/multichain/addresses.ts';
+import { derivePrivateKeyAddress, deriveScriptAddress } from '#protocols/multichain/addresses.ts';
 import { describeWithRecordings, getRecordingPath } from '../../support/chain/recordings.ts';
 
 interface Derivation {

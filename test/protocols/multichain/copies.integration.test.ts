@@ -2,11 +2,11 @@ import { appendFile, mkdir, mkdtemp, readFile, rm, writeFile } from 'node:fs/pro
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
-import { Assessment } from '../../../src/core/checks/findings.ts';
-import { formatCopyRemedy } from '../../../src/core/sets/ledger-copies.ts';
-import { readAllCopies, readCopies } from '../../../src/protocols/multichain/health/copies.ts';
-import { OUTSIDE_PARTS } from '../../../src/protocols/multichain/multichain.ts';
-import { createWalletRpc } from '../../../src/protocols/multichain/rpc.ts';
+import { Assessment } from '#core/checks/findings.ts';
+import { formatCopyRemedy } from '#core/sets/ledger-copies.ts';
+import { readAllCopies, readCopies } from '#protocols/multichain/health/copies.ts';
+import { OUTSIDE_PARTS } from '#protocols/multichain/multichain.ts';
+import { createWalletRpc } from '#protocols/multichain/rpc.ts';
 import { makeNetwork } from '../../fakes/multichain/network.ts';
 import { type MockMultiChainNode, startNode } from '../../fakes/multichain/node.ts';
 import { runCli } from '../../support/cli/cli.ts';

@@ -1,11 +1,11 @@
 import { expect, test } from '@jest/globals';
-import { buildBackupProps } from '../../../lib/stacks/backup-props.ts';
-import { getCaptureSources } from '../../../src/config/aws/capture-sources.ts';
-import { Config } from '../../../src/config/schema.ts';
-import { multichainLedger } from '../../../src/protocols/multichain/ledger.ts';
-import { multichain } from '../../../src/protocols/multichain/multichain.ts';
-import { parseMultisigScript } from '../../../src/protocols/multichain/multisig.ts';
-import { MultiChainNode } from '../../../src/protocols/multichain/schema.ts';
+import { getCaptureSources } from '#config/aws/capture-sources.ts';
+import { Config } from '#config/schema.ts';
+import { buildBackupProps } from '#lib/stacks/backup-props.ts';
+import { multichainLedger } from '#protocols/multichain/ledger.ts';
+import { multichain } from '#protocols/multichain/multichain.ts';
+import { parseMultisigScript } from '#protocols/multichain/multisig.ts';
+import { MultiChainNode } from '#protocols/multichain/schema.ts';
 import { behavesLikeAProtocol } from '../../conformance/behaves-like-a-protocol.ts';
 
 behavesLikeAProtocol(multichain, {});

@@ -4,10 +4,10 @@ import { mkdir, mkdtemp, readdir, readFile, rm, symlink, writeFile } from 'node:
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
-import { evaluateInvariants } from '../../../src/core/sets/positions.ts';
-import { multichain } from '../../../src/protocols/multichain/multichain.ts';
-import { REQUIRED_ENTRIES, splitDataFolderIntoTarChunks } from '../../../src/protocols/multichain/state/files.ts';
-import { RECORD_PATH, STATE_CONTENT, STATE_READINGS } from '../../../src/protocols/multichain/state/reading.ts';
+import { evaluateInvariants } from '#core/sets/positions.ts';
+import { multichain } from '#protocols/multichain/multichain.ts';
+import { REQUIRED_ENTRIES, splitDataFolderIntoTarChunks } from '#protocols/multichain/state/files.ts';
+import { RECORD_PATH, STATE_CONTENT, STATE_READINGS } from '#protocols/multichain/state/reading.ts';
 import { describeWithRecordings, getRecordingPath } from '../../support/chain/recordings.ts';
 
 const record = {

@@ -1,8 +1,8 @@
 import { execFileSync } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { describe, expect, test } from '@jest/globals';
-import { createTarPadding, encodeTarHeader, TAR_END, type TarEntry } from '../../../src/io/compression/pack.ts';
-import { createTarReader } from '../../../src/protocols/multichain/state/tar.ts';
+import { createTarPadding, encodeTarHeader, TAR_END, type TarEntry } from '#io/compression/pack.ts';
+import { createTarReader } from '#protocols/multichain/state/tar.ts';
 
 const modifiedAt = new Date('2026-11-21T06:31:00Z');
 const file = (path: string, size: number): TarEntry => ({ path, size, mode: 0o600, modifiedAt });

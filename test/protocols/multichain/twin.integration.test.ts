@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
-import { multichainFence } from '../../../src/protocols/multichain/fence/fence.ts';
+import { multichainFence } from '#protocols/multichain/fence/fence.ts';
 import { makeNetwork } from '../../fakes/multichain/network.ts';
 import { startNode } from '../../fakes/multichain/node.ts';
 import { readFixture } from '../../support/fixtures.ts';

@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { expect, test } from '@jest/globals';
-import { extractOwnedAddresses } from '../../../src/protocols/multichain/state/copied-wallet.ts';
+import { extractOwnedAddresses } from '#protocols/multichain/state/copied-wallet.ts';
 import { makeNetwork } from '../../fakes/multichain/network.ts';
 import { buildWalletDat } from '../../fakes/multichain/wallet-dat.ts';
 import { describeWithRecordings, getRecordingPath } from '../../support/chain/recordings.ts';

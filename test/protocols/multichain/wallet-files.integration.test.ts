@@ -3,15 +3,15 @@ import { mkdir, mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promis
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
-import { omitUncapturable } from '../../../src/protocols/multichain/health/omissions.ts';
-import { listSetRisks } from '../../../src/protocols/multichain/health/risks.ts';
-import { type MultiChainNode } from '../../../src/protocols/multichain/schema.ts';
+import { omitUncapturable } from '#protocols/multichain/health/omissions.ts';
+import { listSetRisks } from '#protocols/multichain/health/risks.ts';
+import { type MultiChainNode } from '#protocols/multichain/schema.ts';
 import {
   WALLET_DUMP_CONTENT,
   WALLET_FILE_CONTENT,
   WALLET_FILE_READINGS,
-} from '../../../src/protocols/multichain/wallet-file-formats.ts';
-import { listWalletFileComponents } from '../../../src/protocols/multichain/wallet-files.ts';
+} from '#protocols/multichain/wallet-file-formats.ts';
+import { listWalletFileComponents } from '#protocols/multichain/wallet-files.ts';
 import { makeNetwork } from '../../fakes/multichain/network.ts';
 import { describeWithRecordings, getRecordingPath } from '../../support/chain/recordings.ts';
 import { buildNodeConfig, createFetchPorts, startNodeWithAllKeys } from '../../support/multichain.ts';

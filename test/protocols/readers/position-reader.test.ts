@@ -1,6 +1,6 @@
 import { describe, expect, test } from '@jest/globals';
-import type { Reading } from '../../../src/core/sets/positions.ts';
-import { createValidatingPositionReader } from '../../../src/protocols/readers/position-reader.ts';
+import type { Reading } from '#core/sets/positions.ts';
+import { createValidatingPositionReader } from '#protocols/readers/position-reader.ts';
 import { toyProtocol } from '../../support/sets/toy-sets.ts';
 
 const known: Reading = { status: 'known', role: 'ledger', identity: 'PAR::a::1220', counters: [] };

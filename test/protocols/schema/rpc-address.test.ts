@@ -1,5 +1,5 @@
 import { describe, expect, test } from '@jest/globals';
-import { findHttpUrlProblem, toRpcEndpoint } from '../../../src/protocols/schema/rpc-address.ts';
+import { findHttpUrlProblem, toRpcEndpoint } from '#protocols/schema/rpc-address.ts';
 import { dumpError } from '../../support/errors.ts';
 
 const basic = (text: string) => `Basic ${Buffer.from(text).toString('base64')}`;

@@ -1,11 +1,11 @@
 import { expect, test } from '@jest/globals';
 import * as fc from 'fast-check';
-import { parseAmountOfTime, parseDuration } from '../../../src/cli/options/durations.ts';
-import { formatMicrosAsSeconds } from '../../../src/core/sets/positions.ts';
-import { formatAge } from '../../../src/core/time/format-seconds.ts';
-import { formatMilliseconds, formatSeconds } from '../../../src/features/shared/format.ts';
-import { BytesPerSecond, parseSecondsOption, Seconds, SecondsOrZero } from '../../../src/protocols/schema/values.ts';
-import { formatDuration } from '../../../src/web/page/format.ts';
+import { parseAmountOfTime, parseDuration } from '#cli/options/durations.ts';
+import { formatMicrosAsSeconds } from '#core/sets/positions.ts';
+import { formatAge } from '#core/time/format-seconds.ts';
+import { formatMilliseconds, formatSeconds } from '#features/shared/format.ts';
+import { BytesPerSecond, parseSecondsOption, Seconds, SecondsOrZero } from '#protocols/schema/values.ts';
+import { formatDuration } from '#web/page/format.ts';
 
 test.each([
   ['4 hours', 14_400],

@@ -2,9 +2,9 @@ import { chmod, mkdir, mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
-import { createRestoreTests } from '../../../src/features/serve/jobs/restore-tests.ts';
-import { createSlotSteps } from '../../../src/features/serve/slots/steps.ts';
-import { generateSigningKeyFile } from '../../../src/local/keys/key-file-signer.ts';
+import { createRestoreTests } from '#features/serve/jobs/restore-tests.ts';
+import { createSlotSteps } from '#features/serve/slots/steps.ts';
+import { generateSigningKeyFile } from '#local/keys/key-file-signer.ts';
 import { runCli } from '../../support/cli/cli.ts';
 import { loadTestContext } from '../../support/context.ts';
 import { describeWithPostgres } from '../../support/postgres.ts';

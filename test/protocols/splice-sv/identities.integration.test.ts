@@ -1,15 +1,11 @@
 import '../../support/no-pauses.ts';
 import { expect, test } from '@jest/globals';
-import { LedgerholdError } from '../../../src/core/errors.ts';
-import { createGuardedHttp } from '../../../src/io/http/http.ts';
-import { createOriginAllowlist } from '../../../src/io/http/http-guard.ts';
-import type { FetchPorts } from '../../../src/protocols/contracts/fetched.ts';
-import {
-  captureSvIdentities,
-  fetchSvIdentities,
-  parseSvIdentitiesReading,
-} from '../../../src/protocols/splice-sv/identities.ts';
-import { spliceSvOnAws } from '../../../src/protocols/splice-sv/on-aws.ts';
+import { LedgerholdError } from '#core/errors.ts';
+import { createGuardedHttp } from '#io/http/http.ts';
+import { createOriginAllowlist } from '#io/http/http-guard.ts';
+import type { FetchPorts } from '#protocols/contracts/fetched.ts';
+import { captureSvIdentities, fetchSvIdentities, parseSvIdentitiesReading } from '#protocols/splice-sv/identities.ts';
+import { spliceSvOnAws } from '#protocols/splice-sv/on-aws.ts';
 import { captureRejection, dumpError } from '../../support/errors.ts';
 import { serve } from '../../support/loopback.ts';
 import { buildSvIdentities } from '../../support/sets/sv-identities.ts';

@@ -1,7 +1,7 @@
 import { expect, test } from '@jest/globals';
-import { findUncomparedMembersOfRestoredSources, type ReadPart } from '../../../src/core/sets/outside-members.ts';
-import { canton } from '../../../src/protocols/canton/canton.ts';
-import { spliceSv } from '../../../src/protocols/splice-sv/splice-sv.ts';
+import { findUncomparedMembersOfRestoredSources, type ReadPart } from '#core/sets/outside-members.ts';
+import { canton } from '#protocols/canton/canton.ts';
+import { spliceSv } from '#protocols/splice-sv/splice-sv.ts';
 
 const buildSequencer = (id: string, peers: string[]): ReadPart => ({
   id,

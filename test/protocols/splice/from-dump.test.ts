@@ -1,12 +1,12 @@
 import { expect, test } from '@jest/globals';
-import { hasKeysInDump } from '../../../src/config/aws/watched-nodes.ts';
-import type { DatabaseReader } from '../../../src/core/aws/probe.ts';
-import { getIdentitiesState, IN_DUMP } from '../../../src/core/sets/absent-identities.ts';
-import type { Manifest } from '../../../src/core/sets/manifest.ts';
-import { IN_DATABASE, preferDump } from '../../../src/features/setup/discover/validator.ts';
-import { createIdentitiesComponent } from '../../../src/protocols/splice/captures.ts';
-import { SpliceNode } from '../../../src/protocols/splice/schema.ts';
-import { SvNode } from '../../../src/protocols/splice-sv/schema.ts';
+import { hasKeysInDump } from '#config/aws/watched-nodes.ts';
+import type { DatabaseReader } from '#core/aws/probe.ts';
+import { getIdentitiesState, IN_DUMP } from '#core/sets/absent-identities.ts';
+import type { Manifest } from '#core/sets/manifest.ts';
+import { IN_DATABASE, preferDump } from '#features/setup/discover/validator.ts';
+import { createIdentitiesComponent } from '#protocols/splice/captures.ts';
+import { SpliceNode } from '#protocols/splice/schema.ts';
+import { SvNode } from '#protocols/splice-sv/schema.ts';
 
 const NODE = { name: 'one', components: { participant: { postgres: { url: 'postgres://u@db.invalid/p' } } } };
 

@@ -1,12 +1,12 @@
 import '../../support/no-pauses.ts';
 import type { RequestListener } from 'node:http';
 import { describe, expect, test } from '@jest/globals';
-import type { Artifact, Captured } from '../../../src/core/sets/receipts.ts';
-import { sha256 } from '../../../src/io/crypto/digest.ts';
-import { createGuardedHttp, type HttpSettings } from '../../../src/io/http/http.ts';
-import { createOriginAllowlist } from '../../../src/io/http/http-guard.ts';
-import { captureIdentities, fetchIdentities, type StoreSecret } from '../../../src/protocols/splice/identities.ts';
-import { parseIdentitiesFacts } from '../../../src/protocols/splice/identities-schema.ts';
+import type { Artifact, Captured } from '#core/sets/receipts.ts';
+import { sha256 } from '#io/crypto/digest.ts';
+import { createGuardedHttp, type HttpSettings } from '#io/http/http.ts';
+import { createOriginAllowlist } from '#io/http/http-guard.ts';
+import { captureIdentities, fetchIdentities, type StoreSecret } from '#protocols/splice/identities.ts';
+import { parseIdentitiesFacts } from '#protocols/splice/identities-schema.ts';
 import { captureRejection, dumpError } from '../../support/errors.ts';
 import { type Loopback, serve } from '../../support/loopback.ts';
 import { buildIdentitiesDump, buildKmsDump, buildParticipantId } from '../../support/sets/identities.ts';

@@ -1,7 +1,7 @@
 import { describe, expect, test } from '@jest/globals';
-import { createGuardedHttp } from '../../../src/io/http/http.ts';
-import { createOriginAllowlist } from '../../../src/io/http/http-guard.ts';
-import { describeSynchronizerChange, fetchScanFacts } from '../../../src/protocols/splice/scan.ts';
+import { createGuardedHttp } from '#io/http/http.ts';
+import { createOriginAllowlist } from '#io/http/http-guard.ts';
+import { describeSynchronizerChange, fetchScanFacts } from '#protocols/splice/scan.ts';
 import { serve } from '../../support/loopback.ts';
 
 const domain = (domainId: string, ...sequencers: [migrationId: number, synchronizerSerial?: number][]) => ({

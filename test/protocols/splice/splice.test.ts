@@ -1,8 +1,8 @@
 import { describe, expect, test } from '@jest/globals';
 import * as fc from 'fast-check';
-import type { Facts } from '../../../src/core/sets/facts.ts';
-import { evaluateInvariants, type Reading } from '../../../src/core/sets/positions.ts';
-import { splice } from '../../../src/protocols/splice/splice.ts';
+import type { Facts } from '#core/sets/facts.ts';
+import { evaluateInvariants, type Reading } from '#core/sets/positions.ts';
+import { splice } from '#protocols/splice/splice.ts';
 import { behavesLikeAProtocol } from '../../conformance/behaves-like-a-protocol.ts';
 import {
   buildAppFacts,

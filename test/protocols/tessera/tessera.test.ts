@@ -1,5 +1,5 @@
 import { describe, expect, test } from '@jest/globals';
-import { tessera } from '../../../src/protocols/tessera/tessera.ts';
+import { tessera } from '#protocols/tessera/tessera.ts';
 import { behavesLikeAProtocol } from '../../conformance/behaves-like-a-protocol.ts';
 import { buildLedgerFacts, buildRows } from '../../support/sets/canton-facts.ts';
 

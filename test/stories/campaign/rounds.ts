@@ -1,4 +1,4 @@
-import { getErrorMessage } from '../../../src/core/errors.ts';
+import { getErrorMessage } from '#core/errors.ts';
 
 /** A backup, and what the product said about it. */
 export interface Backup {

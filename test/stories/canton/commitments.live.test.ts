@@ -1,9 +1,9 @@
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, test } from '@jest/globals';
-import { Assessment } from '../../../src/core/checks/findings.ts';
-import { startThrowawayPostgres } from '../../../src/io/postgres/servers/server.ts';
-import { generateSigningKeyFile } from '../../../src/local/keys/key-file-signer.ts';
+import { Assessment } from '#core/checks/findings.ts';
+import { startThrowawayPostgres } from '#io/postgres/servers/server.ts';
+import { generateSigningKeyFile } from '#local/keys/key-file-signer.ts';
 import { createTempFolder } from '../../support/chain/geth.ts';
 import { runCli } from '../../support/cli/cli.ts';
 import { pollUntilDefined } from '../../support/processes.ts';

@@ -1,4 +1,4 @@
-import type { ThrowawayPostgres } from '../../../src/io/postgres/servers/server.ts';
+import type { ThrowawayPostgres } from '#io/postgres/servers/server.ts';
 
 /** The network's nodes, each with a database of its name. `bank` and `shop` are participants. */
 export const DATABASES = ['sequencer', 'mediator', 'bank', 'shop'] as const;

@@ -1,7 +1,7 @@
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, test } from '@jest/globals';
-import { RestorePlan } from '../../../src/core/restore/plan.ts';
+import { RestorePlan } from '#core/restore/plan.ts';
 import { describeWithPostgres } from '../../support/postgres.ts';
 import { createBftSite } from '../../support/sets/bft-site.ts';
 import { encodeKeyMapping, generatePublicKey, type PublicKey } from '../../support/sets/key-mappings.ts';

@@ -1,8 +1,8 @@
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, test } from '@jest/globals';
-import { startThrowawayPostgres } from '../../../src/io/postgres/servers/server.ts';
-import { generateSigningKeyFile } from '../../../src/local/keys/key-file-signer.ts';
+import { startThrowawayPostgres } from '#io/postgres/servers/server.ts';
+import { generateSigningKeyFile } from '#local/keys/key-file-signer.ts';
 import { createTempFolder } from '../../support/chain/geth.ts';
 import { runCli } from '../../support/cli/cli.ts';
 import { startDebianServer } from '../../support/postgres/debian-server.ts';

@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { describe, expect, test } from '@jest/globals';
-import { formatIsoSeconds } from '../../../src/core/names.ts';
+import { formatIsoSeconds } from '#core/names.ts';
 import { createDatabaseHost } from '../../support/postgres/database-host.ts';
 import { hasBackrest } from '../../support/postgres/pgbackrest.ts';
 import { describeWithPostgres } from '../../support/postgres.ts';

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, test } from '@jest/globals';
 import { parse } from 'yaml';
-import { RecoveryRunJson } from '../../../src/features/restore/run/json.ts';
+import { RecoveryRunJson } from '#features/restore/run/json.ts';
 import { describeWithPostgres } from '../../support/postgres.ts';
 import { pollUntilDefined } from '../../support/processes.ts';
 import { recover } from '../../support/restore/recover.ts';

@@ -3,7 +3,7 @@ import { globSync, readFileSync, realpathSync, renameSync, rmSync } from 'node:f
 import { dirname } from 'node:path';
 import { expect, test } from '@jest/globals';
 import { parse } from 'yaml';
-import { reserveFreePorts } from '../../../src/io/process/supervised-program.ts';
+import { reserveFreePorts } from '#io/process/supervised-program.ts';
 import { CAN_RUN_CONTAINERS, ComposeMachine } from '../../support/chain/compose-node.ts';
 
 // Real Besu behind the stand-in for Docker, laid out like a validator of Consensys's quorum-dev-quickstart: a shell as the

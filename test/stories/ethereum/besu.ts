@@ -1,6 +1,6 @@
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { reserveFreePorts } from '../../../src/io/process/supervised-program.ts';
+import { reserveFreePorts } from '#io/process/supervised-program.ts';
 import { createAccount } from '../../fakes/quorum/accounts.ts';
 import type { Driver } from './driver.ts';
 import { createNode, type Node } from './node.ts';

@@ -1,9 +1,9 @@
 import { createReadStream, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { runProgram } from '../../../src/io/process/program.ts';
-import { splitBlocks } from '../../../src/protocols/ethereum/blocks/split-blocks.ts';
-import type { Client } from '../../../src/protocols/ethereum/clients.ts';
-import { CLIENT_COMMANDS } from '../../../src/protocols/ethereum/restore/client-commands.ts';
+import { runProgram } from '#io/process/program.ts';
+import { splitBlocks } from '#protocols/ethereum/blocks/split-blocks.ts';
+import type { Client } from '#protocols/ethereum/clients.ts';
+import { CLIENT_COMMANDS } from '#protocols/ethereum/restore/client-commands.ts';
 import { createTempFolder } from '../../support/chain/geth.ts';
 
 /** Resolves to the first block that the client's own import refuses, or to undefined if it accepts all. */

@@ -2,7 +2,7 @@ import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect } from '@jest/globals';
 import { parse } from 'yaml';
-import { generateAgeIdentity } from '../../../src/io/crypto/age.ts';
+import { generateAgeIdentity } from '#io/crypto/age.ts';
 import { createAccount } from '../../fakes/quorum/accounts.ts';
 import { recover } from '../../support/restore/recover.ts';
 import { type Host, type Lan, readRecoveryPage, testOnLan } from '../lan.ts';

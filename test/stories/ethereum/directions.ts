@@ -1,7 +1,7 @@
 import { rename } from 'node:fs/promises';
 import { expect } from '@jest/globals';
-import { type Command } from '../../../src/core/restore/plan.ts';
-import { isByHand } from '../../../src/core/restore/steps.ts';
+import { type Command } from '#core/restore/plan.ts';
+import { isByHand } from '#core/restore/steps.ts';
 import type { Network } from './network.ts';
 import type { Node } from './node.ts';
 import type { Operator } from './operator.ts';

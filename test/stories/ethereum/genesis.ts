@@ -1,5 +1,5 @@
 import { RLP } from '@ethereumjs/rlp';
-import { toHex } from '../../../src/protocols/ethereum/blocks/keccak.ts';
+import { toHex } from '#protocols/ethereum/blocks/keccak.ts';
 import { toBytes, toWord } from '../../fakes/quorum/accounts.ts';
 import type { Consensus, Driver } from './driver.ts';
 

@@ -2,7 +2,7 @@ import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect } from '@jest/globals';
-import { reserveFreePorts } from '../../../src/io/process/supervised-program.ts';
+import { reserveFreePorts } from '#io/process/supervised-program.ts';
 import { createAccount, signTransfer, toQuantity } from '../../fakes/quorum/accounts.ts';
 import type { Clock, Consensus, Driver } from './driver.ts';
 import { buildGenesis, CHAIN_ID, type GenesisSpec } from './genesis.ts';

@@ -1,6 +1,6 @@
 import { mkdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { type SupervisedProgram, startSupervisedProgram } from '../../../src/io/process/supervised-program.ts';
+import { type SupervisedProgram, startSupervisedProgram } from '#io/process/supervised-program.ts';
 import { pollUntilDefined } from '../../support/processes.ts';
 import type { Driver, NodeSetup, StartOptions } from './driver.ts';
 

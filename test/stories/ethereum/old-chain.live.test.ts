@@ -4,7 +4,7 @@ import { readFile, writeFile } from 'node:fs/promises';
 import { createServer } from 'node:net';
 import { join } from 'node:path';
 import { expect, test } from '@jest/globals';
-import { succeeds } from '../../../src/io/async/succeeds.ts';
+import { succeeds } from '#io/async/succeeds.ts';
 import { startFakeEthereumNode } from '../../fakes/chain/ethereum-node.ts';
 import { createTempFolder } from '../../support/chain/geth.ts';
 import { buildQbftChain } from '../../support/chain/qbft-chain.ts';

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import { expect } from '@jest/globals';
-import { type Command } from '../../../src/core/restore/plan.ts';
+import { type Command } from '#core/restore/plan.ts';
 import { type CliResult, runCli } from '../../support/cli/cli.ts';
 import { generateKeys } from '../../support/sets/toy-sets.ts';
 import type { Network } from './network.ts';

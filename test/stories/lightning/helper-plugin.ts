@@ -1,10 +1,6 @@
 // A plugin of each real node in the stories: its Bitcoin backend, and the one that keeps it running while it stops.
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
-import {
-  createMessageSplitter,
-  parseMessage,
-  serializeMessage,
-} from '../../../src/features/lightning/plugin/messages.ts';
+import { createMessageSplitter, parseMessage, serializeMessage } from '#features/lightning/plugin/messages.ts';
 import { RegtestChain } from './regtest-chain.ts';
 
 interface Params {

@@ -2,7 +2,7 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { reserveFreePorts } from '../../../src/io/process/supervised-program.ts';
+import { reserveFreePorts } from '#io/process/supervised-program.ts';
 import {
   type BitcoindState,
   type Invoice,

@@ -4,7 +4,7 @@ import { once } from 'node:events';
 import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import * as z from 'zod';
-import { createLightningRpc } from '../../../src/protocols/lightning/rpc.ts';
+import { createLightningRpc } from '#protocols/lightning/rpc.ts';
 import { pollUntilDefined } from '../../support/processes.ts';
 import type { Channel, Invoice, Lightningd } from './driver.ts';
 import { SERVICE_ENV } from './operator.ts';

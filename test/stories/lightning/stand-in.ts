@@ -5,10 +5,10 @@ import { existsSync, linkSync, readFileSync, renameSync, rmSync, writeFileSync }
 import { createServer, type Server } from 'node:net';
 import { join } from 'node:path';
 import { PassThrough } from 'node:stream';
-import { REQUIRED_OPTION } from '../../../src/core/replication/lightning-option.ts';
-import { serializeMessage } from '../../../src/features/lightning/plugin/messages.ts';
-import type { Worker } from '../../../src/features/lightning/plugin/supervisor.ts';
-import { deriveNodeId } from '../../../src/protocols/lightning/secret.ts';
+import { REQUIRED_OPTION } from '#core/replication/lightning-option.ts';
+import { serializeMessage } from '#features/lightning/plugin/messages.ts';
+import type { Worker } from '#features/lightning/plugin/supervisor.ts';
+import { deriveNodeId } from '#protocols/lightning/secret.ts';
 import { CHANNEL_ID, readChannelRecord, writeChannelRecord } from '../../fakes/lightning/channel-record.ts';
 import { ModelNode, NodeAborted } from '../../fakes/lightning/node.ts';
 import { pollUntilDefined } from '../../support/processes.ts';

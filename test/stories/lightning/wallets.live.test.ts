@@ -2,9 +2,9 @@ import { appendFileSync, copyFileSync, existsSync, mkdirSync, readFileSync, rena
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
-import { parseConnection } from '../../../src/io/postgres/connection.ts';
-import { startThrowawayPostgres } from '../../../src/io/postgres/servers/server.ts';
-import { openSession } from '../../../src/io/postgres/sessions/session.ts';
+import { parseConnection } from '#io/postgres/connection.ts';
+import { startThrowawayPostgres } from '#io/postgres/servers/server.ts';
+import { openSession } from '#io/postgres/sessions/session.ts';
 import type { Operator as Steps } from '../../support/restore/recover.ts';
 import { type Lightningd, type Network, PUSHED_SAT } from './driver.ts';
 import { Operator } from './operator.ts';

@@ -1,13 +1,13 @@
-import { run as claimSlot } from '../../../lambdas/claim-slot/run.ts';
-import { run as runWatchdog } from '../../../lambdas/watchdog/run.ts';
-import { getCaptureSources } from '../../../src/config/aws/capture-sources.ts';
-import { toEnabledWatchedNodes } from '../../../src/config/aws/watched-nodes.ts';
-import { getBackupNodes } from '../../../src/config/sets/backup-nodes.ts';
-import { type Run, RunRequest } from '../../../src/core/sets/run.ts';
-import { canton } from '../../../src/protocols/canton/canton.ts';
-import { createDirectReader } from '../../../src/protocols/readers/database-reader.ts';
-import { getProtocol } from '../../../src/protocols/registry.ts';
-import { createCachedRetainedSetsReader } from '../../../src/vault/rotation/retained-sets.ts';
+import { getCaptureSources } from '#config/aws/capture-sources.ts';
+import { toEnabledWatchedNodes } from '#config/aws/watched-nodes.ts';
+import { getBackupNodes } from '#config/sets/backup-nodes.ts';
+import { type Run, RunRequest } from '#core/sets/run.ts';
+import { run as claimSlot } from '#lambdas/claim-slot/run.ts';
+import { run as runWatchdog } from '#lambdas/watchdog/run.ts';
+import { canton } from '#protocols/canton/canton.ts';
+import { createDirectReader } from '#protocols/readers/database-reader.ts';
+import { getProtocol } from '#protocols/registry.ts';
+import { createCachedRetainedSetsReader } from '#vault/rotation/retained-sets.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
 import type { UpgradedNetwork } from './upgraded-network.ts';
 

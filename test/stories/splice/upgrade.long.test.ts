@@ -2,7 +2,7 @@ import { mkdtemp, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, test } from '@jest/globals';
 import { parse } from 'yaml';
-import { serveOnce } from '../../../src/features/serve/serve.ts';
+import { serveOnce } from '#features/serve/serve.ts';
 import { describeWithPostgres } from '../../support/postgres.ts';
 import { testInLongRun } from '../../support/seeds.ts';
 import { claimDeployedRun, readWatchedAges } from './upgrade-on-aws.ts';

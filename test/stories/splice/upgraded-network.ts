@@ -1,7 +1,7 @@
 import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { generateSigningKeyFile } from '../../../src/local/keys/key-file-signer.ts';
+import { generateSigningKeyFile } from '#local/keys/key-file-signer.ts';
 import { runCli } from '../../support/cli/cli.ts';
 import { loadTestContext } from '../../support/context.ts';
 import { startTestPostgres } from '../../support/postgres/test-server.ts';

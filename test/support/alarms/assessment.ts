@@ -1,6 +1,6 @@
-import { ALARMS, type AlarmName } from '../../../src/core/alarms/alarms.ts';
-import { type Assessment, type HealthFinding, type NotChecked } from '../../../src/core/checks/findings.ts';
-import { judgeNetwork } from '../../../src/core/checks/verdict.ts';
+import { ALARMS, type AlarmName } from '#core/alarms/alarms.ts';
+import { type Assessment, type HealthFinding, type NotChecked } from '#core/checks/findings.ts';
+import { judgeNetwork } from '#core/checks/verdict.ts';
 
 export function toTestAssessment(
   problems: readonly Pick<HealthFinding, 'id' | 'subject' | 'alarm'>[] = [],

@@ -1,7 +1,7 @@
 import { spawn } from 'node:child_process';
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { type AlarmName, getRunbookPath } from '../../../src/core/alarms/alarms.ts';
+import { type AlarmName, getRunbookPath } from '#core/alarms/alarms.ts';
 
 const ROOT = join(import.meta.dirname, '../../..');
 

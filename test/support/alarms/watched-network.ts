@@ -3,7 +3,7 @@ import { chmod, mkdir, readFile, symlink, writeFile } from 'node:fs/promises';
 import { delimiter, join } from 'node:path';
 import { promisify } from 'node:util';
 import { InvokeCommand, LambdaClient } from '@aws-sdk/client-lambda';
-import { changeSchedule, listSchedules, type Scheduled } from '../../../scripts/emulator/scheduler.ts';
+import { changeSchedule, listSchedules, type Scheduled } from '#scripts/emulator/scheduler.ts';
 import { PROGRAM } from '../cli/fixture.ts';
 import { COMMON_CONFIG, type DeployedNetwork, STACK } from '../emulators/deployed-network.ts';
 import { BIN, findEmulatorBin } from '../emulators/emulator.ts';

@@ -1,9 +1,9 @@
 import { App, Stack } from 'aws-cdk-lib';
 import { Template } from 'aws-cdk-lib/assertions';
-import { LedgerBackup } from '../../../lib/sets/ledger-backup.ts';
-import { UNBUNDLED } from '../../../lib/steps/step-lambda.ts';
-import type { CaptureSources } from '../../../src/core/aws/capture-sources.ts';
-import { ComponentName, NetworkName, NodeName } from '../../../src/core/names.ts';
+import type { CaptureSources } from '#core/aws/capture-sources.ts';
+import { ComponentName, NetworkName, NodeName } from '#core/names.ts';
+import { LedgerBackup } from '#lib/sets/ledger-backup.ts';
+import { UNBUNDLED } from '#lib/steps/step-lambda.ts';
 import type { AlarmProperties } from './cloudwatch.ts';
 
 export const CREDENTIALS = 'arn:aws:secretsmanager:eu-central-1:111111111111:secret:credentials-AbCdEf';

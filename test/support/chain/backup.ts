@@ -1,9 +1,9 @@
-import type { FileCompression } from '../../../src/core/chain/chain.ts';
-import { NetworkName, NodeName, Slot } from '../../../src/core/names.ts';
-import type { Vault } from '../../../src/core/vault.ts';
-import { createChainRuntime } from '../../../src/features/backup/runtime/chain.ts';
-import { openChainSource } from '../../../src/protocols/ethereum/nodes/open-chain-source.ts';
-import { initOrAssertVaultNetwork } from '../../../src/vault/logs/format.ts';
+import type { FileCompression } from '#core/chain/chain.ts';
+import { NetworkName, NodeName, Slot } from '#core/names.ts';
+import type { Vault } from '#core/vault.ts';
+import { createChainRuntime } from '#features/backup/runtime/chain.ts';
+import { openChainSource } from '#protocols/ethereum/nodes/open-chain-source.ts';
+import { initOrAssertVaultNetwork } from '#vault/logs/format.ts';
 import type { Keys } from '../sets/toy-sets.ts';
 import { loadBuiltWorkflow } from '../workflows.ts';
 import type { GethNode } from './geth.ts';

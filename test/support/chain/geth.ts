@@ -3,14 +3,10 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { homedir, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe } from '@jest/globals';
-import { createGuardedHttp } from '../../../src/io/http/http.ts';
-import { createJsonRpcClient } from '../../../src/io/http/json-rpc.ts';
-import { startProgram } from '../../../src/io/process/program.ts';
-import {
-  reserveFreePorts,
-  type SupervisedProgram,
-  startSupervisedProgram,
-} from '../../../src/io/process/supervised-program.ts';
+import { createGuardedHttp } from '#io/http/http.ts';
+import { createJsonRpcClient } from '#io/http/json-rpc.ts';
+import { startProgram } from '#io/process/program.ts';
+import { reserveFreePorts, type SupervisedProgram, startSupervisedProgram } from '#io/process/supervised-program.ts';
 import { pollUntilDefined } from '../processes.ts';
 
 export type GethVersion = '1.17.8' | '1.13.15';

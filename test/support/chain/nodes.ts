@@ -1,10 +1,6 @@
-import { createGuardedHttp } from '../../../src/io/http/http.ts';
-import { createOriginAllowlist } from '../../../src/io/http/http-guard.ts';
-import {
-  type ChainNode,
-  type ChainNodeSettings,
-  openChainNode,
-} from '../../../src/protocols/ethereum/nodes/chain-node.ts';
+import { createGuardedHttp } from '#io/http/http.ts';
+import { createOriginAllowlist } from '#io/http/http-guard.ts';
+import { type ChainNode, type ChainNodeSettings, openChainNode } from '#protocols/ethereum/nodes/chain-node.ts';
 import { type EthereumNode, type EthereumNodeOptions, startFakeEthereumNode } from '../../fakes/chain/ethereum-node.ts';
 
 export interface ObservedNode extends AsyncDisposable {

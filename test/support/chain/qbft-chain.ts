@@ -1,6 +1,6 @@
 import { type Input, RLP } from '@ethereumjs/rlp';
-import { ISTANBUL_MIX } from '../../../src/protocols/ethereum/blocks/hash-rules.ts';
-import { toHex } from '../../../src/protocols/ethereum/blocks/keccak.ts';
+import { ISTANBUL_MIX } from '#protocols/ethereum/blocks/hash-rules.ts';
+import { toHex } from '#protocols/ethereum/blocks/keccak.ts';
 import { type Account, keccak, sign, toBytes, toQuantity } from '../../fakes/quorum/accounts.ts';
 import { EMPTY_ROOT, NO_OMMERS } from '../../fakes/quorum/blocks.ts';
 

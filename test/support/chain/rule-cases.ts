@@ -1,9 +1,9 @@
 import { Readable } from 'node:stream';
-import type { GenesisCheck, GenesisVerdict } from '../../../src/core/chain/genesis-check.ts';
-import type { Client } from '../../../src/protocols/ethereum/clients.ts';
-import { createHeaderObserver, observeBlocks } from '../../../src/protocols/ethereum/genesis/observe.ts';
-import { readGenesisRules } from '../../../src/protocols/ethereum/genesis/rules.ts';
-import { assessGenesis, type GenesisAssessment } from '../../../src/protocols/ethereum/genesis/verdict.ts';
+import type { GenesisCheck, GenesisVerdict } from '#core/chain/genesis-check.ts';
+import type { Client } from '#protocols/ethereum/clients.ts';
+import { createHeaderObserver, observeBlocks } from '#protocols/ethereum/genesis/observe.ts';
+import { readGenesisRules } from '#protocols/ethereum/genesis/rules.ts';
+import { assessGenesis, type GenesisAssessment } from '#protocols/ethereum/genesis/verdict.ts';
 import { VALIDATOR_CONTRACT } from '../../stories/ethereum/genesis.ts';
 import { type Config, type History, START } from './rule-chain.ts';
 

@@ -1,7 +1,7 @@
 import { type Input, RLP } from '@ethereumjs/rlp';
-import { ISTANBUL_MIX } from '../../../src/protocols/ethereum/blocks/hash-rules.ts';
-import { toHex } from '../../../src/protocols/ethereum/blocks/keccak.ts';
-import { computeStateRoot } from '../../../src/protocols/ethereum/restore/genesis-check.ts';
+import { ISTANBUL_MIX } from '#protocols/ethereum/blocks/hash-rules.ts';
+import { toHex } from '#protocols/ethereum/blocks/keccak.ts';
+import { computeStateRoot } from '#protocols/ethereum/restore/genesis-check.ts';
 import { createAccount, keccak, sign, toBytes, toQuantity } from '../../fakes/quorum/accounts.ts';
 import { EMPTY_ROOT, NO_OMMERS } from '../../fakes/quorum/blocks.ts';
 import { buildContract, VALIDATOR_CONTRACT } from '../../stories/ethereum/genesis.ts';

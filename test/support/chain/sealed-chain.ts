@@ -2,15 +2,15 @@ import { createHash } from 'node:crypto';
 import { type Input, RLP } from '@ethereumjs/rlp';
 import { keccak } from 'hash-wasm';
 import secp256k1 from 'secp256k1';
-import { createKeccak256 } from '../../../src/protocols/ethereum/blocks/keccak.ts';
-import { createBlockSplitter } from '../../../src/protocols/ethereum/blocks/splitter.ts';
-import { createBlockVerifier } from '../../../src/protocols/ethereum/blocks/verify-blocks.ts';
-import { ChainFileDamaged } from '../../../src/protocols/ethereum/errors.ts';
-import type { ChainProblem } from '../../../src/protocols/ethereum/report.ts';
-import { parseConsensus } from '../../../src/protocols/ethereum/seals/consensus.ts';
-import { createSealReaderFactory } from '../../../src/protocols/ethereum/seals/seal-reader.ts';
-import type { SealSpan } from '../../../src/protocols/ethereum/seals/spans.ts';
-import { type CommittedRange, verifySeals } from '../../../src/protocols/ethereum/seals/verify-seals.ts';
+import { createKeccak256 } from '#protocols/ethereum/blocks/keccak.ts';
+import { createBlockSplitter } from '#protocols/ethereum/blocks/splitter.ts';
+import { createBlockVerifier } from '#protocols/ethereum/blocks/verify-blocks.ts';
+import { ChainFileDamaged } from '#protocols/ethereum/errors.ts';
+import type { ChainProblem } from '#protocols/ethereum/report.ts';
+import { parseConsensus } from '#protocols/ethereum/seals/consensus.ts';
+import { createSealReaderFactory } from '#protocols/ethereum/seals/seal-reader.ts';
+import type { SealSpan } from '#protocols/ethereum/seals/spans.ts';
+import { type CommittedRange, verifySeals } from '#protocols/ethereum/seals/verify-seals.ts';
 
 /** A validator of a test chain whose blocks have real seals, made with generated keys. */
 export interface Member {

@@ -1,12 +1,8 @@
-import { type ChainRun, ConsensusStalled } from '../../../src/core/chain/chain.ts';
-import { NetworkName, NodeName, Slot } from '../../../src/core/names.ts';
-import type { Vault } from '../../../src/core/vault.ts';
-import {
-  type ChainRuntimePorts,
-  type ChainWorkflowState,
-  createChainRuntime,
-} from '../../../src/features/backup/runtime/chain.ts';
-import { getCanonicalRecords, readHistory } from '../../../src/vault/chain/history.ts';
+import { type ChainRun, ConsensusStalled } from '#core/chain/chain.ts';
+import { NetworkName, NodeName, Slot } from '#core/names.ts';
+import type { Vault } from '#core/vault.ts';
+import { type ChainRuntimePorts, type ChainWorkflowState, createChainRuntime } from '#features/backup/runtime/chain.ts';
+import { getCanonicalRecords, readHistory } from '#vault/chain/history.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
 import { generateKeys, type Keys } from '../sets/toy-sets.ts';
 import { loadBuiltWorkflow } from '../workflows.ts';

@@ -1,8 +1,8 @@
-import { ConsensusStalled, type EndEvidence, type FileCompression, NodeBehind } from '../../../src/core/chain/chain.ts';
-import { toInstant } from '../../../src/core/names.ts';
-import { compareBlockWithValidators } from '../../../src/protocols/ethereum/nodes/agreement.ts';
-import type { ChainNode } from '../../../src/protocols/ethereum/nodes/chain-node.ts';
-import type { ChainSource } from '../../../src/protocols/ethereum/nodes/chain-source.ts';
+import { ConsensusStalled, type EndEvidence, type FileCompression, NodeBehind } from '#core/chain/chain.ts';
+import { toInstant } from '#core/names.ts';
+import { compareBlockWithValidators } from '#protocols/ethereum/nodes/agreement.ts';
+import type { ChainNode } from '#protocols/ethereum/nodes/chain-node.ts';
+import type { ChainSource } from '#protocols/ethereum/nodes/chain-source.ts';
 import { readTestTime } from '../clock.ts';
 import { buildToyChain, buildToyTransactions, type ToyBlock, type ToyChain } from './toy-chain.ts';
 

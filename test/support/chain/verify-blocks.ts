@@ -1,8 +1,8 @@
-import type { RuleChoice } from '../../../src/protocols/ethereum/blocks/hash-rules.ts';
-import type { Keccak } from '../../../src/protocols/ethereum/blocks/keccak.ts';
-import { createBlockSplitter } from '../../../src/protocols/ethereum/blocks/splitter.ts';
-import { type BlockFindings, createBlockVerifier } from '../../../src/protocols/ethereum/blocks/verify-blocks.ts';
-import { ChainFileDamaged } from '../../../src/protocols/ethereum/errors.ts';
+import type { RuleChoice } from '#protocols/ethereum/blocks/hash-rules.ts';
+import type { Keccak } from '#protocols/ethereum/blocks/keccak.ts';
+import { createBlockSplitter } from '#protocols/ethereum/blocks/splitter.ts';
+import { type BlockFindings, createBlockVerifier } from '#protocols/ethereum/blocks/verify-blocks.ts';
+import { ChainFileDamaged } from '#protocols/ethereum/errors.ts';
 
 /** Verifies bytes as a chain file, fed in chunks of `piece` bytes. */
 export function verifyBytes(

@@ -1,5 +1,5 @@
 import { randomUUID } from 'node:crypto';
-import type { ThrowawayPostgres } from '../../../src/io/postgres/servers/server.ts';
+import type { ThrowawayPostgres } from '#io/postgres/servers/server.ts';
 import { SCHEMA } from '../restore/toy-synchronizer.ts';
 import { connectPostgres } from '../sets/demo-network.ts';
 import type { Site } from './site.ts';

@@ -3,8 +3,8 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { Socket } from 'node:net';
 import { jest } from '@jest/globals';
-import { VaultUnavailable } from '../../../src/core/vault.ts';
-import * as reads from '../../../src/local/folder/folder-read.ts';
+import { VaultUnavailable } from '#core/vault.ts';
+import * as reads from '#local/folder/folder-read.ts';
 
 /** A read of a folder vault, or a login, query or request on a connection. `nth` counts the calls with that name. */
 export interface OutsideCall {
@@ -55,7 +55,7 @@ const failingReads: Pick<typeof reads, 'readObject' | 'listObjects' | 'statObjec
     return reads.statObject(tree, key);
   },
 };
-jest.unstable_mockModule('../../../src/local/folder/folder-read.ts', () => ({ ...reads, ...failingReads }));
+jest.unstable_mockModule('#local/folder/folder-read.ts', () => ({ ...reads, ...failingReads }));
 
 /** Undefined for a write that is no call of its own, such as a step of a login. */
 function nameRequest(chunk: unknown): string | undefined {

@@ -2,7 +2,7 @@ import { randomUUID } from 'node:crypto';
 import { cp, rm, utimes, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect } from '@jest/globals';
-import type { ProbeResult } from '../../../src/core/sets/probed.ts';
+import type { ProbeResult } from '#core/sets/probed.ts';
 import { startAwsAccount } from '../../fakes/aws/aws-account.ts';
 import { createEmptyParticipant, startLedgerApi } from '../../fakes/canton/ledger-api.ts';
 import { runCli } from '../cli/cli.ts';

@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { ExitCode } from '../../../src/cli/exit-codes.ts';
-import { type CliDeps, runCommandLine } from '../../../src/cli/run.ts';
-import type { TerminationSignal } from '../../../src/features/shared/errors/interrupted.ts';
+import type { ExitCode } from '#cli/exit-codes.ts';
+import { type CliDeps, runCommandLine } from '#cli/run.ts';
+import type { TerminationSignal } from '#features/shared/errors/interrupted.ts';
 import { readTestTime, toTestTime } from '../clock.ts';
 import { assertMatchesSchema } from '../json-result.ts';
 import { assertAdviceNamesStack } from './stack-advice.ts';

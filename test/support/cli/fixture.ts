@@ -2,11 +2,11 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import type { OAuthServer } from '../../../src/cli/demo/network/oauth-server.ts';
-import type { DemoParticipant } from '../../../src/cli/demo/network/participant.ts';
-import type { ValidatorEndpoint } from '../../../src/cli/demo/network/validator-endpoint.ts';
-import { generateAgeIdentity } from '../../../src/io/crypto/age.ts';
-import { generateSigningKeyFile } from '../../../src/local/keys/key-file-signer.ts';
+import type { OAuthServer } from '#cli/demo/network/oauth-server.ts';
+import type { DemoParticipant } from '#cli/demo/network/participant.ts';
+import type { ValidatorEndpoint } from '#cli/demo/network/validator-endpoint.ts';
+import { generateAgeIdentity } from '#io/crypto/age.ts';
+import { generateSigningKeyFile } from '#local/keys/key-file-signer.ts';
 import { type DemoNetwork, startPostgresDemoNetwork } from '../sets/demo-network.ts';
 import { type CliOptions, runCli } from './cli.ts';
 

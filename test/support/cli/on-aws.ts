@@ -1,9 +1,9 @@
 import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { getBackupMachineName } from '../../../src/core/aws/deployed-names.ts';
-import { buildStateMachineArn } from '../../../src/core/aws/executions.ts';
-import { createFolderVault } from '../../../src/local/folder/folder-vault.ts';
+import { getBackupMachineName } from '#core/aws/deployed-names.ts';
+import { buildStateMachineArn } from '#core/aws/executions.ts';
+import { createFolderVault } from '#local/folder/folder-vault.ts';
 import { type FakeExecution, startFakeStepFunctions } from '../../fakes/aws/step-functions.ts';
 import { createFakeRds } from '../../fakes/snapshots/rds.ts';
 import { readTestTime } from '../clock.ts';

@@ -1,6 +1,6 @@
 import * as z from 'zod';
-import type { TerminalSize, TerminalView } from '../../../src/cli/command.ts';
-import { createScreen } from '../../../src/cli/render/screen.ts';
+import type { TerminalSize, TerminalView } from '#cli/command.ts';
+import { createScreen } from '#cli/render/screen.ts';
 
 export interface TerminalOptions extends Partial<TerminalSize> {
   readonly env?: Record<string, string>;

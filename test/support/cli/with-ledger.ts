@@ -1,5 +1,5 @@
 import { jest } from '@jest/globals';
-import type { SetLedger } from '../../../src/protocols/contracts/ledger.ts';
+import type { SetLedger } from '#protocols/contracts/ledger.ts';
 import type { runCli } from './cli.ts';
 
 const LIST = '../../../src/protocols/ledgers.ts';

@@ -1,7 +1,7 @@
 import { mkdir, readdir, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import type { OutcomeJson, ViewData, ViewName } from '../../../src/features/console/contract.ts';
-import { openVaultConsole, type VaultConsoleOptions } from '../../../src/features/console/vault-console.ts';
+import type { OutcomeJson, ViewData, ViewName } from '#features/console/contract.ts';
+import { openVaultConsole, type VaultConsoleOptions } from '#features/console/vault-console.ts';
 import { startChainCli } from '../chain/cli.ts';
 import { loadTestContext } from '../context.ts';
 

@@ -1,7 +1,7 @@
-import { ComponentName, NodeName, toInstant } from '../../../src/core/names.ts';
-import { toRecordedSchedule } from '../../../src/core/time/recorded-schedule.ts';
-import { toSlot } from '../../../src/core/time/schedule.ts';
-import { getProtocol } from '../../../src/protocols/registry.ts';
+import { ComponentName, NodeName, toInstant } from '#core/names.ts';
+import { toRecordedSchedule } from '#core/time/recorded-schedule.ts';
+import { toSlot } from '#core/time/schedule.ts';
+import { getProtocol } from '#protocols/registry.ts';
 import { type Life, listTimesUpTo } from '../growth/long-histories.ts';
 import { buildReading, buildToyRun, createToySteps } from '../sets/toy-sets.ts';
 

@@ -1,10 +1,10 @@
-import { toInstant } from '../../../src/core/names.ts';
-import { openNotes } from '../../../src/core/restore/notes/notes.ts';
-import { ALL_STEPS } from '../../../src/core/restore/notes/run.ts';
-import { noteOpenStep } from '../../../src/core/restore/open-step.ts';
-import type { RunRecord } from '../../../src/core/restore/run-record.ts';
-import type { Vault } from '../../../src/core/vault.ts';
-import { appendRestoreEntry } from '../../../src/vault/records/restores.ts';
+import { toInstant } from '#core/names.ts';
+import { openNotes } from '#core/restore/notes/notes.ts';
+import { ALL_STEPS } from '#core/restore/notes/run.ts';
+import { noteOpenStep } from '#core/restore/open-step.ts';
+import type { RunRecord } from '#core/restore/run-record.ts';
+import type { Vault } from '#core/vault.ts';
+import { appendRestoreEntry } from '#vault/records/restores.ts';
 import { NETWORK } from '../growth/long-histories.ts';
 import type { ToyVault } from './toy-vault.ts';
 

@@ -1,7 +1,7 @@
 import { setImmediate } from 'node:timers/promises';
-import type { ViewData, ViewName } from '../../../src/features/console/contract.ts';
-import type { ConsoleService } from '../../../src/features/console/service.ts';
-import { openVaultConsole } from '../../../src/features/console/vault-console.ts';
+import type { ViewData, ViewName } from '#features/console/contract.ts';
+import type { ConsoleService } from '#features/console/service.ts';
+import { openVaultConsole } from '#features/console/vault-console.ts';
 import { createTestVaultContext } from '../context.ts';
 import type { ToyVault } from './toy-vault.ts';
 

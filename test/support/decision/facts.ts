@@ -1,10 +1,10 @@
 /** Plain data for the decision. The mutation tests load this for each mutant, so it imports little. */
 
-import type { BackupCopy } from '../../../src/core/copies/copy-retention.ts';
-import { type Decision, decideBackups } from '../../../src/core/decision/decide.ts';
-import type { Backup, LedgerFacts, NodeFacts } from '../../../src/core/decision/facts.ts';
-import type { KeepReason } from '../../../src/core/decision/keep-reasons.ts';
-import { createCalendar } from '../../../src/core/time/calendar.ts';
+import type { BackupCopy } from '#core/copies/copy-retention.ts';
+import { type Decision, decideBackups } from '#core/decision/decide.ts';
+import type { Backup, LedgerFacts, NodeFacts } from '#core/decision/facts.ts';
+import type { KeepReason } from '#core/decision/keep-reasons.ts';
+import { createCalendar } from '#core/time/calendar.ts';
 
 /** Day 1 is Thursday, 1 January 2026. */
 export const toDate = (day: number): Date => new Date(Date.UTC(2026, 0, 0) + Math.round(day * 86_400_000));

@@ -1,10 +1,10 @@
 /** Asks the decision about backups that are all whole. */
 
-import { type BackupCopy, formatBackup } from '../../../src/core/copies/copy-retention.ts';
-import { decideBackups, type KeptSet } from '../../../src/core/decision/decide.ts';
-import type { Backup } from '../../../src/core/decision/facts.ts';
-import { selectCopiesByPolicy } from '../../../src/core/decision/periods.ts';
-import type { PeriodNames, RetentionPolicy } from '../../../src/core/sets/retention-policy.ts';
+import { type BackupCopy, formatBackup } from '#core/copies/copy-retention.ts';
+import { decideBackups, type KeptSet } from '#core/decision/decide.ts';
+import type { Backup } from '#core/decision/facts.ts';
+import { selectCopiesByPolicy } from '#core/decision/periods.ts';
+import type { PeriodNames, RetentionPolicy } from '#core/sets/retention-policy.ts';
 
 export type RetainableSet = Omit<Backup, 'condition'>;
 

@@ -1,6 +1,6 @@
-import type { CopyRetention } from '../../../lambdas/prune-copies/contract.ts';
-import type { CopiesRequest, Copy } from '../../../lambdas/prune-copies/gather.ts';
-import { decideNodes, getSettings } from '../../../lambdas/prune-copies/run.ts';
+import type { CopyRetention } from '#lambdas/prune-copies/contract.ts';
+import type { CopiesRequest, Copy } from '#lambdas/prune-copies/gather.ts';
+import { decideNodes, getSettings } from '#lambdas/prune-copies/run.ts';
 
 type Request = Pick<CopiesRequest, 'vault' | 'now' | 'journal'> & Omit<CopyRetention, 'timeZone'>;
 

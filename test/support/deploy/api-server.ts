@@ -4,7 +4,7 @@ import { once } from 'node:events';
 import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { reserveFreePorts } from '../../../src/io/process/supervised-program.ts';
+import { reserveFreePorts } from '#io/process/supervised-program.ts';
 import { pollUntilDefined } from '../processes.ts';
 import { ROOT, TOOLS_PATH } from './tools.ts';
 

@@ -1,7 +1,7 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { chmodSync, chownSync, mkdirSync, mkdtempSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
-import { quoteShellArg } from '../../../src/core/text/shell-quote.ts';
+import { quoteShellArg } from '#core/text/shell-quote.ts';
 import { findResource, type Pod, type Resource } from './chart.ts';
 import { ROOT } from './tools.ts';
 

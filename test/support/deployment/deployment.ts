@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import { join } from 'node:path';
 import { MessageChannel, Worker } from 'node:worker_threads';
 import type { App } from 'aws-cdk-lib';
-import type { WorkflowReport } from '../../../src/core/restore/workflow.ts';
+import type { WorkflowReport } from '#core/restore/workflow.ts';
 import { buildAlarmEvent, findRuleTarget } from '../alarms/alarm-event.ts';
 import { type DeployedFunction, findBundle, listFunctions, loadStateMachine } from './functions.ts';
 import { listDenials } from './policies.ts';

@@ -1,6 +1,6 @@
 import { randomBytes, randomUUID } from 'node:crypto';
 import { join } from 'node:path';
-import { generateAgeIdentity } from '../../../src/io/crypto/age.ts';
+import { generateAgeIdentity } from '#io/crypto/age.ts';
 
 const aws = { account: '111111111111', region: 'eu-central-1' };
 const vpc = { id: 'vpc-0a1b2c3d', subnets: ['subnet-0a1b2c3d'], securityGroups: ['sg-0a1b2c3d'] };

@@ -1,9 +1,9 @@
 import { join } from 'node:path';
 import { type App, AssetStaging } from 'aws-cdk-lib';
 import type { IConstruct } from 'constructs';
-import type { StepLambda } from '../../../lib/steps/step-lambda.ts';
-import { type AnyStep, toCamelCase } from '../../../src/core/step.ts';
-import { createLocalWorkflowRuntime } from '../../../src/features/backup/runtime/runtime.ts';
+import { type AnyStep, toCamelCase } from '#core/step.ts';
+import { createLocalWorkflowRuntime } from '#features/backup/runtime/runtime.ts';
+import type { StepLambda } from '#lib/steps/step-lambda.ts';
 import type { Properties, Resource } from './resources.ts';
 
 export interface DeployedFunction extends Resource {

@@ -1,4 +1,4 @@
-import { getMemberPrefix } from '../../../src/core/names.ts';
+import { getMemberPrefix } from '#core/names.ts';
 import { createS3Memory, type S3Memory, type S3Request, type S3Response } from '../../fakes/aws/s3-memory.ts';
 import type { Need } from './policies.ts';
 import type { Resource } from './resources.ts';

@@ -6,9 +6,9 @@ import { CreateRoleCommand, IAMClient, PutRolePolicyCommand } from '@aws-sdk/cli
 import { KMSClient } from '@aws-sdk/client-kms';
 import { ListExecutionsCommand, SFNClient } from '@aws-sdk/client-sfn';
 import { AssumeRoleCommand, STSClient } from '@aws-sdk/client-sts';
-import { createKmsSigner } from '../../../src/aws/kms/kms-signer.ts';
-import { getDeliveryDispatchMachineName, getMemberDeliveryMachineName } from '../../../src/core/aws/deployed-names.ts';
-import { buildStateMachineArn } from '../../../src/core/aws/executions.ts';
+import { createKmsSigner } from '#aws/kms/kms-signer.ts';
+import { getDeliveryDispatchMachineName, getMemberDeliveryMachineName } from '#core/aws/deployed-names.ts';
+import { buildStateMachineArn } from '#core/aws/executions.ts';
 import { pollUntilDefined } from '../processes.ts';
 import { bootstrapAccount, createCdkApp, runStateMachine } from './deployed-app.ts';
 import { findEmulatorBin } from './emulator.ts';

@@ -3,8 +3,8 @@ import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { CloudFormationClient, CreateStackCommand, waitUntilStackCreateComplete } from '@aws-sdk/client-cloudformation';
 import { DescribeExecutionCommand, type SFNClient, StartExecutionCommand } from '@aws-sdk/client-sfn';
-import { type DeployedApp, prepareCdkApp } from '../../../scripts/emulator/cdk.ts';
-import { ROOT } from '../../../scripts/emulator/emulator.ts';
+import { type DeployedApp, prepareCdkApp } from '#scripts/emulator/cdk.ts';
+import { ROOT } from '#scripts/emulator/emulator.ts';
 import { pollUntilDefined } from '../processes.ts';
 import type { Ministack } from './ministack.ts';
 

@@ -1,17 +1,17 @@
 import { CreateBucketCommand, PutBucketPolicyCommand, S3Client } from '@aws-sdk/client-s3';
 import { ListExecutionsCommand, SFNClient } from '@aws-sdk/client-sfn';
-import { changeSchedule, listSchedules } from '../../../scripts/emulator/scheduler.ts';
-import { createS3Vault } from '../../../src/aws/s3/vault.ts';
+import { createS3Vault } from '#aws/s3/vault.ts';
 import {
   getChainMachineName,
   getDeliveryDispatchMachineName,
   getMemberDeliveryMachineName,
-} from '../../../src/core/aws/deployed-names.ts';
-import { buildStateMachineArn } from '../../../src/core/aws/executions.ts';
-import type { MemberAction } from '../../../src/core/members/members.ts';
-import { buildMemberBucketPolicy } from '../../../src/core/members/policy.ts';
-import { getMemberPrefix, NetworkName } from '../../../src/core/names.ts';
-import { updateMember } from '../../../src/vault/members/members.ts';
+} from '#core/aws/deployed-names.ts';
+import { buildStateMachineArn } from '#core/aws/executions.ts';
+import type { MemberAction } from '#core/members/members.ts';
+import { buildMemberBucketPolicy } from '#core/members/policy.ts';
+import { getMemberPrefix, NetworkName } from '#core/names.ts';
+import { changeSchedule, listSchedules } from '#scripts/emulator/scheduler.ts';
+import { updateMember } from '#vault/members/members.ts';
 import { startFakeEthereumNode } from '../../fakes/chain/ethereum-node.ts';
 import { buildToyChain } from '../chain/toy-chain.ts';
 import { buildBranch } from '../chain/toy-network.ts';

@@ -2,10 +2,10 @@ import { KMSClient } from '@aws-sdk/client-kms';
 import { RDSClient } from '@aws-sdk/client-rds';
 import { S3Client } from '@aws-sdk/client-s3';
 import { SFNClient } from '@aws-sdk/client-sfn';
-import { createDatabase } from '../../../scripts/emulator/rds.ts';
-import { createS3Vault } from '../../../src/aws/s3/vault.ts';
-import { RunRequest } from '../../../src/core/sets/run.ts';
-import type { Vault } from '../../../src/core/vault.ts';
+import { createS3Vault } from '#aws/s3/vault.ts';
+import { RunRequest } from '#core/sets/run.ts';
+import type { Vault } from '#core/vault.ts';
+import { createDatabase } from '#scripts/emulator/rds.ts';
 import {
   bootstrapAccount,
   createCdkApp,

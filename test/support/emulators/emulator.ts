@@ -1,8 +1,8 @@
 import { join } from 'node:path';
 import { describe, expect, test } from '@jest/globals';
-import { findEmulatorBin } from '../../../scripts/emulator/emulator.ts';
+import { findEmulatorBin } from '#scripts/emulator/emulator.ts';
 
-export { BIN, findEmulatorBin, startEmulator } from '../../../scripts/emulator/emulator.ts';
+export { BIN, findEmulatorBin, startEmulator } from '#scripts/emulator/emulator.ts';
 
 /** `describe`, skipped by name without the emulator, except in CI, where that is a failure. */
 export function describeWithEmulator(

@@ -6,9 +6,9 @@ import {
   PutObjectCommand,
   type S3Client,
 } from '@aws-sdk/client-s3';
-import { createS3Client } from '../../../src/aws/s3/client.ts';
-import { mapConcurrent } from '../../../src/io/async/map-concurrent.ts';
-import type { S3Settings } from '../../../src/stores/s3/kind.ts';
+import { createS3Client } from '#aws/s3/client.ts';
+import { mapConcurrent } from '#io/async/map-concurrent.ts';
+import type { S3Settings } from '#stores/s3/kind.ts';
 import { isInstalled, startStoreServer } from './stores.ts';
 import { findVersitygw, startVersitygw } from './versitygw.ts';
 

@@ -1,1 +1,1 @@
-export { ACCOUNT, type Ministack, REGION, startMinistack } from '../../../scripts/emulator/ministack.ts';
+export { ACCOUNT, type Ministack, REGION, startMinistack } from '#scripts/emulator/ministack.ts';

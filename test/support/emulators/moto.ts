@@ -2,7 +2,7 @@ import { join } from 'node:path';
 import { CreateRoleCommand, IAMClient } from '@aws-sdk/client-iam';
 import { CreateFunctionCommand, LambdaClient, type LambdaClientConfig } from '@aws-sdk/client-lambda';
 import { CreateStateMachineCommand, SFNClient } from '@aws-sdk/client-sfn';
-import type { AllowedMachine } from '../../../src/core/aws/allowed-asl.ts';
+import type { AllowedMachine } from '#core/aws/allowed-asl.ts';
 import { readRequestBody, serve } from '../loopback.ts';
 import { startEmulator } from './emulator.ts';
 

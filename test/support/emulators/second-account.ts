@@ -8,14 +8,14 @@ import {
   ModifyDBSnapshotAttributeCommand,
   RDSClient,
 } from '@aws-sdk/client-rds';
-import { tryResolveKeyAliasToArn } from '../../../src/aws/kms/key-states.ts';
-import { fetchSnapshotFacts, toRdsTags } from '../../../src/aws/snapshots/describe.ts';
-import { getSecondVaultKeyAlias } from '../../../src/core/aws/deployed-names.ts';
-import { buildCopyTags } from '../../../src/core/copies/copies.ts';
-import type { Vault } from '../../../src/core/vault.ts';
-import { copyMissingVaultObjects } from '../../../src/vault/copies/copy-vault.ts';
-import { listUncopiedSnapshots } from '../../../src/vault/copies/missing-copies.ts';
-import { readPendingCopy, writeSnapshotCopyRecord } from '../../../src/vault/copies/pending-copy.ts';
+import { tryResolveKeyAliasToArn } from '#aws/kms/key-states.ts';
+import { fetchSnapshotFacts, toRdsTags } from '#aws/snapshots/describe.ts';
+import { getSecondVaultKeyAlias } from '#core/aws/deployed-names.ts';
+import { buildCopyTags } from '#core/copies/copies.ts';
+import type { Vault } from '#core/vault.ts';
+import { copyMissingVaultObjects } from '#vault/copies/copy-vault.ts';
+import { listUncopiedSnapshots } from '#vault/copies/missing-copies.ts';
+import { readPendingCopy, writeSnapshotCopyRecord } from '#vault/copies/pending-copy.ts';
 import { pollUntilDefined } from '../processes.ts';
 import type { Site } from './site.ts';
 

@@ -1,6 +1,6 @@
 import { type RequestOptions, request } from 'node:https';
 import { SignatureV4 } from '@smithy/signature-v4';
-import { Sha256 } from '../../../scripts/emulator/sha256.ts';
+import { Sha256 } from '#scripts/emulator/sha256.ts';
 
 export interface Credentials {
   readonly accessKeyId: string;

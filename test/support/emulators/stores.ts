@@ -6,9 +6,9 @@ import { homedir, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { CreateBucketCommand } from '@aws-sdk/client-s3';
 import { BlobServiceClient, StorageSharedKeyCredential } from '@azure/storage-blob';
-import { createS3Client } from '../../../src/aws/s3/client.ts';
-import type { VaultLocation } from '../../../src/config/schema.ts';
-import { reserveFreePorts } from '../../../src/io/process/supervised-program.ts';
+import { createS3Client } from '#aws/s3/client.ts';
+import type { VaultLocation } from '#config/schema.ts';
+import { reserveFreePorts } from '#io/process/supervised-program.ts';
 import { pollUntilDefined } from '../processes.ts';
 import { stopProcess, waitForServer } from './versitygw.ts';
 

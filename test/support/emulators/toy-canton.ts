@@ -1,7 +1,7 @@
 import type { Client } from 'pg';
-import { startSimulatedLedgerTraffic } from '../../../src/cli/demo/network/causal-load.ts';
-import { createDemoTables, formatHexOffset, type Sql } from '../../../src/cli/demo/network/databases.ts';
-import { createDemoParticipant } from '../../../src/cli/demo/network/participant.ts';
+import { startSimulatedLedgerTraffic } from '#cli/demo/network/causal-load.ts';
+import { createDemoTables, formatHexOffset, type Sql } from '#cli/demo/network/databases.ts';
+import { createDemoParticipant } from '#cli/demo/network/participant.ts';
 
 export type Component = 'participant' | 'app';
 type Connect = (component: Component, database: string) => Promise<Client>;

@@ -4,7 +4,7 @@ import { AccountRootPrincipal, Role } from 'aws-cdk-lib/aws-iam';
 import { Key } from 'aws-cdk-lib/aws-kms';
 import { DatabaseInstance, DatabaseInstanceEngine } from 'aws-cdk-lib/aws-rds';
 import { type ISecret, Secret } from 'aws-cdk-lib/aws-secretsmanager';
-import { Ledgerhold, type NodeProps } from '../../../lib/cdk.ts';
+import { Ledgerhold, type NodeProps } from '#lib/cdk.ts';
 import {
   COPY_SETTINGS,
   FLEET_ENV as env,

@@ -1,4 +1,4 @@
-import { generateAgeIdentity } from '../../../src/io/crypto/age.ts';
+import { generateAgeIdentity } from '#io/crypto/age.ts';
 
 export const FLEET_ENV = { account: '111111111111', region: 'eu-central-1' };
 export const SECOND_VAULT = { bucket: 'provider-second-vault', account: '222222222222', region: 'eu-west-1' };

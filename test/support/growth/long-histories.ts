@@ -1,25 +1,20 @@
-import { run as retainNode } from '../../../lambdas/retain-node/run.ts';
-import { buildChainFileName, ChainAgreement, ChainManifest, ChainRecord } from '../../../src/core/chain/chain.ts';
-import type { Extent } from '../../../src/core/evidence/record.ts';
-import { ComponentName, NetworkName, NodeName } from '../../../src/core/names.ts';
-import type { Reading } from '../../../src/core/sets/positions.ts';
-import type { RetentionPolicy } from '../../../src/core/sets/retention-policy.ts';
-import { toSlot } from '../../../src/core/time/schedule.ts';
-import type { Vault, VaultJanitor } from '../../../src/core/vault.ts';
-import { sha256 } from '../../../src/io/crypto/digest.ts';
-import { getProtocol } from '../../../src/protocols/registry.ts';
-import {
-  getAgreementKey,
-  getChainFileKey,
-  getChainManifestKey,
-  getRecordKey,
-} from '../../../src/vault/layout/layout.ts';
-import { putDocumentIfAbsent, putSigned } from '../../../src/vault/logs/documents.ts';
-import { initOrAssertVaultNetwork } from '../../../src/vault/logs/format.ts';
-import { HISTORY } from '../../../src/vault/logs/manifest-log.ts';
-import { storeSignerPublicKey } from '../../../src/vault/logs/trust.ts';
-import { recordResults } from '../../../src/vault/records/evidence.ts';
-import { claimSlotLease, endLeaseIfHeld } from '../../../src/vault/records/leases.ts';
+import { buildChainFileName, ChainAgreement, ChainManifest, ChainRecord } from '#core/chain/chain.ts';
+import type { Extent } from '#core/evidence/record.ts';
+import { ComponentName, NetworkName, NodeName } from '#core/names.ts';
+import type { Reading } from '#core/sets/positions.ts';
+import type { RetentionPolicy } from '#core/sets/retention-policy.ts';
+import { toSlot } from '#core/time/schedule.ts';
+import type { Vault, VaultJanitor } from '#core/vault.ts';
+import { sha256 } from '#io/crypto/digest.ts';
+import { run as retainNode } from '#lambdas/retain-node/run.ts';
+import { getProtocol } from '#protocols/registry.ts';
+import { getAgreementKey, getChainFileKey, getChainManifestKey, getRecordKey } from '#vault/layout/layout.ts';
+import { putDocumentIfAbsent, putSigned } from '#vault/logs/documents.ts';
+import { initOrAssertVaultNetwork } from '#vault/logs/format.ts';
+import { HISTORY } from '#vault/logs/manifest-log.ts';
+import { storeSignerPublicKey } from '#vault/logs/trust.ts';
+import { recordResults } from '#vault/records/evidence.ts';
+import { claimSlotLease, endLeaseIfHeld } from '#vault/records/leases.ts';
 import type { ToyChain } from '../chain/toy-chain.ts';
 import { buildReading, buildToyRun, createToySteps, type Keys } from '../sets/toy-sets.ts';
 

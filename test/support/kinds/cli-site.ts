@@ -1,8 +1,8 @@
 import { readFile, rename, writeFile } from 'node:fs/promises';
 import * as z from 'zod';
-import { Assessment } from '../../../src/core/checks/findings.ts';
-import { parseSetSeq } from '../../../src/core/names.ts';
-import { PruneJson } from '../../../src/features/prune/prune.ts';
+import { Assessment } from '#core/checks/findings.ts';
+import { parseSetSeq } from '#core/names.ts';
+import { PruneJson } from '#features/prune/prune.ts';
 import type { KindSite, Sabotage } from '../../conformance/behaves-like-a-backup-kind.ts';
 import { type CliOptions, runCli } from '../cli/cli.ts';
 

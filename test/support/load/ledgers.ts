@@ -1,5 +1,5 @@
 import { randomBytes } from 'node:crypto';
-import { startOAuthServer } from '../../../src/cli/demo/network/oauth-server.ts';
+import { startOAuthServer } from '#cli/demo/network/oauth-server.ts';
 import { addUser, startLedgerApi } from '../../fakes/canton/ledger-api.ts';
 import { makeNetwork } from '../../fakes/multichain/network.ts';
 import { password, startNodeWithAllKeys } from '../multichain.ts';

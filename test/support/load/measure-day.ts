@@ -1,9 +1,9 @@
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { loadConfig } from '../../../src/features/shared/config.ts';
-import { createContext, type ProgressEvent } from '../../../src/features/shared/context.ts';
-import { generateAgeIdentity } from '../../../src/io/crypto/age.ts';
-import { generateSigningKeyFile } from '../../../src/local/keys/key-file-signer.ts';
+import { loadConfig } from '#features/shared/config.ts';
+import { createContext, type ProgressEvent } from '#features/shared/context.ts';
+import { generateAgeIdentity } from '#io/crypto/age.ts';
+import { generateSigningKeyFile } from '#local/keys/key-file-signer.ts';
 import { createTempFolder } from '../chain/geth.ts';
 import { createTestContext } from '../context.ts';
 import { type Counts, Traffic } from './counting-proxy.ts';

@@ -1,8 +1,8 @@
 import { setImmediate } from 'node:timers/promises';
-import type { Clock } from '../../../src/core/ports.ts';
-import { prepareServe } from '../../../src/features/serve/ports.ts';
-import { runScheduler } from '../../../src/features/serve/scheduler/scheduler.ts';
-import type { Context } from '../../../src/features/shared/context.ts';
+import type { Clock } from '#core/ports.ts';
+import { prepareServe } from '#features/serve/ports.ts';
+import { runScheduler } from '#features/serve/scheduler/scheduler.ts';
+import type { Context } from '#features/shared/context.ts';
 
 /** Runs the real scheduler against real servers. Its clock stands while any work is under way, and then jumps. */
 export class VirtualServe implements AsyncDisposable {

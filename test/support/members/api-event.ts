@@ -1,4 +1,4 @@
-import { ApiEvent } from '../../../lambdas/member-api/contract.ts';
+import { ApiEvent } from '#lambdas/member-api/contract.ts';
 
 /** The identity that signs a request. */
 export interface Signed {

@@ -1,7 +1,7 @@
-import type { ApiPorts } from '../../../lambdas/member-api/call.ts';
-import { run } from '../../../lambdas/member-api/run.ts';
-import { type MemberAction, MemberId } from '../../../src/core/members/members.ts';
-import { Instant, NetworkName } from '../../../src/core/names.ts';
+import { type MemberAction, MemberId } from '#core/members/members.ts';
+import { Instant, NetworkName } from '#core/names.ts';
+import type { ApiPorts } from '#lambdas/member-api/call.ts';
+import { run } from '#lambdas/member-api/run.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
 import { buildApiEvent, type Signed } from './api-event.ts';
 

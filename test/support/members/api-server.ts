@@ -1,6 +1,6 @@
 import type { IncomingMessage } from 'node:http';
 import { SignatureV4 } from '@smithy/signature-v4';
-import { Sha256 } from '../../../scripts/emulator/sha256.ts';
+import { Sha256 } from '#scripts/emulator/sha256.ts';
 import type { Credentials } from '../emulators/signed-call.ts';
 import { type Loopback, readRequestBody, serve } from '../loopback.ts';
 import { BANK_A, type createApiFixture } from './api-fixture.ts';

@@ -1,6 +1,6 @@
-import { createS3Destination, type S3DestinationOptions } from '../../../src/aws/members/s3-destination.ts';
-import { createMemberS3Client } from '../../../src/aws/s3/client.ts';
-import { getMemberPrefix } from '../../../src/core/names.ts';
+import { createS3Destination, type S3DestinationOptions } from '#aws/members/s3-destination.ts';
+import { createMemberS3Client } from '#aws/s3/client.ts';
+import { getMemberPrefix } from '#core/names.ts';
 import { startFaultyS3 } from '../../fakes/aws/faulty-s3.ts';
 import { OWNER, type S3Memory, type S3Request } from '../../fakes/aws/s3-memory.ts';
 import { withSameRealmErrors } from '../same-realm-errors.ts';

@@ -1,6 +1,6 @@
-import type { Vault } from '../../../src/core/vault.ts';
-import { parseKeyNumber } from '../../../src/vault/layout/layout.ts';
-import { HISTORY } from '../../../src/vault/logs/manifest-log.ts';
+import type { Vault } from '#core/vault.ts';
+import { parseKeyNumber } from '#vault/layout/layout.ts';
+import { HISTORY } from '#vault/logs/manifest-log.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
 import { CHAIN_NODE, createHistoryFixture, createHistoryRunner, type HistoryFixture } from '../chain/toy-history.ts';
 import { buildBranch, extendChain } from '../chain/toy-network.ts';

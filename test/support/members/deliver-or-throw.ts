@@ -1,4 +1,4 @@
-import { type DeliveryResult, deliverToMembers } from '../../../src/vault/members/deliver.ts';
+import { type DeliveryResult, deliverToMembers } from '#vault/members/deliver.ts';
 
 /** Calls `deliverToMembers`, and rejects with its first failure so that none goes unnoticed. */
 export async function deliverOrThrow(...args: Parameters<typeof deliverToMembers>): Promise<DeliveryResult[]> {

@@ -1,10 +1,10 @@
-import type { Member } from '../../../src/core/members/members.ts';
-import { NetworkName } from '../../../src/core/names.ts';
-import { type DeliverOptions, type DeliverPorts } from '../../../src/vault/members/deliver.ts';
-import { readDeliveryReceiptsNewestFirst } from '../../../src/vault/members/deliveries.ts';
-import { systemTimer, type Timer, withIdleTimeout } from '../../../src/vault/members/idle-timeout.ts';
-import { readMember, readMembers, updateMember } from '../../../src/vault/members/members.ts';
-import { type ReadBounds, readBackMemberFiles } from '../../../src/vault/members/read-back-member.ts';
+import type { Member } from '#core/members/members.ts';
+import { NetworkName } from '#core/names.ts';
+import { type DeliverOptions, type DeliverPorts } from '#vault/members/deliver.ts';
+import { readDeliveryReceiptsNewestFirst } from '#vault/members/deliveries.ts';
+import { systemTimer, type Timer, withIdleTimeout } from '#vault/members/idle-timeout.ts';
+import { readMember, readMembers, updateMember } from '#vault/members/members.ts';
+import { type ReadBounds, readBackMemberFiles } from '#vault/members/read-back-member.ts';
 import { MemberStore } from '../../fakes/member-store.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
 import { deliverOrThrow } from './deliver-or-throw.ts';

@@ -1,19 +1,19 @@
-import { type ChainManifest, HistoryDamaged } from '../../../src/core/chain/chain.ts';
+import { type ChainManifest, HistoryDamaged } from '#core/chain/chain.ts';
 import {
   type Deliverable,
   type Destination,
   MemberRefused,
   MemberUnavailable,
   type Stored,
-} from '../../../src/core/members/delivery.ts';
-import type { Member, MemberFault } from '../../../src/core/members/members.ts';
-import { isDeliveryDue } from '../../../src/core/members/members.ts';
-import { Instant, NetworkName, type Sha256 } from '../../../src/core/names.ts';
-import type { Signer } from '../../../src/core/ports.ts';
-import { sha256 } from '../../../src/io/crypto/digest.ts';
-import { getSignatureKey } from '../../../src/vault/layout/layout.ts';
-import { type DeliverBounds, type DeliveryResult } from '../../../src/vault/members/deliver.ts';
-import { readMember, readMembers, updateMember } from '../../../src/vault/members/members.ts';
+} from '#core/members/delivery.ts';
+import type { Member, MemberFault } from '#core/members/members.ts';
+import { isDeliveryDue } from '#core/members/members.ts';
+import { Instant, NetworkName, type Sha256 } from '#core/names.ts';
+import type { Signer } from '#core/ports.ts';
+import { sha256 } from '#io/crypto/digest.ts';
+import { getSignatureKey } from '#vault/layout/layout.ts';
+import { type DeliverBounds, type DeliveryResult } from '#vault/members/deliver.ts';
+import { readMember, readMembers, updateMember } from '#vault/members/members.ts';
 import { CrashableVault, type PlannedFailure } from '../../fakes/crashable-vault.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
 import { collect } from '../bytes.ts';

@@ -1,11 +1,11 @@
-import { run as deliverMember } from '../../../lambdas/deliver-member/run.ts';
-import { run as listMembers } from '../../../lambdas/list-members/run.ts';
-import { createMessenger } from '../../../lambdas/shared/messenger.ts';
-import type { Dimension } from '../../../src/core/alarms/gauges.ts';
-import type { Message } from '../../../src/core/checks/messages.ts';
-import { type Member, type MemberAction, MemberId } from '../../../src/core/members/members.ts';
-import type { Gauges } from '../../../src/core/ports.ts';
-import { updateMember } from '../../../src/vault/members/members.ts';
+import type { Dimension } from '#core/alarms/gauges.ts';
+import type { Message } from '#core/checks/messages.ts';
+import { type Member, type MemberAction, MemberId } from '#core/members/members.ts';
+import type { Gauges } from '#core/ports.ts';
+import { run as deliverMember } from '#lambdas/deliver-member/run.ts';
+import { run as listMembers } from '#lambdas/list-members/run.ts';
+import { createMessenger } from '#lambdas/shared/messenger.ts';
+import { updateMember } from '#vault/members/members.ts';
 import { createDeliveryFixture } from './delivery-fixture.ts';
 import { sharedToySigner } from './toy-deliveries.ts';
 

@@ -1,5 +1,5 @@
 import { runSimulation } from '@cloud-copilot/iam-simulate';
-import type { PolicyDocument } from '../../../src/core/members/bucket-policy.ts';
+import type { PolicyDocument } from '#core/members/bucket-policy.ts';
 
 export const OPERATOR = '111111111111';
 export const MEMBER = '222222222222';

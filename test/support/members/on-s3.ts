@@ -9,13 +9,13 @@ import {
   PutBucketVersioningCommand,
   type S3Client,
 } from '@aws-sdk/client-s3';
-import { createS3Destination } from '../../../src/aws/members/s3-destination.ts';
-import { createMemberS3Client, createS3Client } from '../../../src/aws/s3/client.ts';
-import { createS3Vault } from '../../../src/aws/s3/vault.ts';
-import type { Destination } from '../../../src/core/members/delivery.ts';
-import type { MemberDestination } from '../../../src/core/members/destination.ts';
-import { getMemberPrefix, NetworkName } from '../../../src/core/names.ts';
-import type { Vault } from '../../../src/core/vault.ts';
+import { createS3Destination } from '#aws/members/s3-destination.ts';
+import { createMemberS3Client, createS3Client } from '#aws/s3/client.ts';
+import { createS3Vault } from '#aws/s3/vault.ts';
+import type { Destination } from '#core/members/delivery.ts';
+import type { MemberDestination } from '#core/members/destination.ts';
+import { getMemberPrefix, NetworkName } from '#core/names.ts';
+import type { Vault } from '#core/vault.ts';
 import { startVersitygw, type Versitygw } from '../emulators/versitygw.ts';
 import { type FaultyProxy, startFaultyProxy } from '../faulty-proxy.ts';
 import { withSameRealmErrors } from '../same-realm-errors.ts';

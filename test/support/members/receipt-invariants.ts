@@ -1,7 +1,7 @@
-import type { DeliveryReceipt } from '../../../src/core/members/delivery.ts';
-import { getProtocol } from '../../../src/protocols/registry.ts';
-import { getSignatureKey } from '../../../src/vault/layout/layout.ts';
-import { verifyVault } from '../../../src/vault/verify/verify.ts';
+import type { DeliveryReceipt } from '#core/members/delivery.ts';
+import { getProtocol } from '#protocols/registry.ts';
+import { getSignatureKey } from '#vault/layout/layout.ts';
+import { verifyVault } from '#vault/verify/verify.ts';
 import type { DeliveryModel } from './delivery-model.ts';
 import { sharedToySigner } from './toy-deliveries.ts';
 

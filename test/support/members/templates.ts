@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { promisify } from 'node:util';
-import type { PolicyDocument } from '../../../src/core/members/bucket-policy.ts';
+import type { PolicyDocument } from '#core/members/bucket-policy.ts';
 import { type HclFile, parseHcl } from './hcl.ts';
 import { BUCKET, KEY, MEMBER, REGION } from './iam.ts';
 import { resolveTemplate } from './resolve-template.ts';

@@ -1,18 +1,13 @@
 import { createHash, generateKeyPairSync, sign } from 'node:crypto';
-import type { ChainManifest, ChainRecord } from '../../../src/core/chain/chain.ts';
-import { NetworkName, type Sha256 } from '../../../src/core/names.ts';
-import type { Signer } from '../../../src/core/ports.ts';
-import type { Vault } from '../../../src/core/vault.ts';
-import { computeKeyFingerprint } from '../../../src/io/crypto/signatures.ts';
-import {
-  getAgreementKey,
-  getChainFileKey,
-  getChainManifestKey,
-  getRecordKey,
-} from '../../../src/vault/layout/layout.ts';
-import { putDocumentIfAbsent, putSigned } from '../../../src/vault/logs/documents.ts';
-import { initOrAssertVaultNetwork } from '../../../src/vault/logs/format.ts';
-import { endorseKey, storeSignerPublicKey } from '../../../src/vault/logs/trust.ts';
+import type { ChainManifest, ChainRecord } from '#core/chain/chain.ts';
+import { NetworkName, type Sha256 } from '#core/names.ts';
+import type { Signer } from '#core/ports.ts';
+import type { Vault } from '#core/vault.ts';
+import { computeKeyFingerprint } from '#io/crypto/signatures.ts';
+import { getAgreementKey, getChainFileKey, getChainManifestKey, getRecordKey } from '#vault/layout/layout.ts';
+import { putDocumentIfAbsent, putSigned } from '#vault/logs/documents.ts';
+import { initOrAssertVaultNetwork } from '#vault/logs/format.ts';
+import { endorseKey, storeSignerPublicKey } from '#vault/logs/trust.ts';
 
 /** A signer with a new in-memory key. */
 export function createToySigner(): Signer {

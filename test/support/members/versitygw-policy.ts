@@ -1,5 +1,5 @@
-import type { PolicyStatement } from '../../../src/core/members/bucket-policy.ts';
-import { buildBucketArn, buildMemberBucketPolicy, type MemberAccess } from '../../../src/core/members/policy.ts';
+import type { PolicyStatement } from '#core/members/bucket-policy.ts';
+import { buildBucketArn, buildMemberBucketPolicy, type MemberAccess } from '#core/members/policy.ts';
 
 /**
  * Translates our policy for a member's bucket to what versitygw supports. Its principals are access keys (here, account

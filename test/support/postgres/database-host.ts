@@ -4,8 +4,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import type { Client } from 'pg';
-import { findUnprivilegedUserIfRoot, requireServerToolFolder } from '../../../src/io/postgres/servers/server.ts';
-import { reserveFreePorts } from '../../../src/io/process/supervised-program.ts';
+import { findUnprivilegedUserIfRoot, requireServerToolFolder } from '#io/postgres/servers/server.ts';
+import { reserveFreePorts } from '#io/process/supervised-program.ts';
 import { connectPostgres } from '../sets/demo-network.ts';
 
 /** A server that `pg_ctl` runs, so that a recovery can stop it, replace its files and start it again. */

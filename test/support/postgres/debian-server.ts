@@ -3,8 +3,8 @@ import { randomUUID } from 'node:crypto';
 import { chown, mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { findUnprivilegedUserIfRoot, requireServerToolFolder } from '../../../src/io/postgres/servers/server.ts';
-import { reserveFreePorts } from '../../../src/io/process/supervised-program.ts';
+import { findUnprivilegedUserIfRoot, requireServerToolFolder } from '#io/postgres/servers/server.ts';
+import { reserveFreePorts } from '#io/process/supervised-program.ts';
 
 /**
  * Starts a server with its config files outside its data folder, a linked `pg_wal` and a tablespace, all in `host/`.

@@ -1,5 +1,5 @@
 import type pg from 'pg';
-import type { LeftOut } from '../../../src/core/restore/left-out.ts';
+import type { LeftOut } from '#core/restore/left-out.ts';
 
 /** A server for `createFeatureDatabase`: its superuser's connection, and a way to connect as other users. */
 export interface FeatureServer {

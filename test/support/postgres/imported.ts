@@ -3,7 +3,7 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { verifyGivenDump } from '../../../src/io/postgres/imports/given-dump.ts';
+import { verifyGivenDump } from '#io/postgres/imports/given-dump.ts';
 
 /** Converts a dump file or folder to the bytes that an import stores. */
 export async function convertFile(file: string): Promise<Buffer> {

@@ -1,8 +1,8 @@
 import pLimit from 'p-limit';
-import { CUSTOM_DUMP } from '../../../src/io/postgres/dumps/dump.ts';
-import { openDumpForRestore, restoreOpenedDump } from '../../../src/io/postgres/restore.ts';
-import { withDatabaseServer } from '../../../src/io/postgres/servers/database-server.ts';
-import type { IsolatedServer, LoadDump } from '../../../src/io/postgres/servers/isolated.ts';
+import { CUSTOM_DUMP } from '#io/postgres/dumps/dump.ts';
+import { openDumpForRestore, restoreOpenedDump } from '#io/postgres/restore.ts';
+import { withDatabaseServer } from '#io/postgres/servers/database-server.ts';
+import type { IsolatedServer, LoadDump } from '#io/postgres/servers/isolated.ts';
 
 /** Restores a dump that is in no backup, and so has no plan. */
 export function restoreBareDump(

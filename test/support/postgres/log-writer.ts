@@ -1,4 +1,4 @@
-import { computeCrc32c } from '../../../src/io/crypto/crc32c.ts';
+import { computeCrc32c } from '#io/crypto/crc32c.ts';
 
 // Writes a log in PostgreSQL's format, with faults that a real server writes only by chance.
 

@@ -3,8 +3,8 @@ import { chown, mkdtemp, readFile, rm, stat, symlink, writeFile } from 'node:fs/
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { type ServerProcess, tryStartServer } from '../../../src/io/postgres/servers/process.ts';
-import type { ThrowawayPostgres } from '../../../src/io/postgres/servers/server.ts';
+import { type ServerProcess, tryStartServer } from '#io/postgres/servers/process.ts';
+import type { ThrowawayPostgres } from '#io/postgres/servers/server.ts';
 import { pollUntilDefined } from '../processes.ts';
 import { connectPostgres } from '../sets/demo-network.ts';
 

@@ -1,12 +1,12 @@
 import { join } from 'node:path';
-import { toInstant } from '../../../src/core/names.ts';
-import type { Artifact } from '../../../src/core/sets/receipts.ts';
-import { type PostgresSource, parseConnection } from '../../../src/io/postgres/connection.ts';
-import { type DumpOptions, dumpDatabase } from '../../../src/io/postgres/dumps/dump.ts';
-import type { ThrowawayPostgres } from '../../../src/io/postgres/servers/server.ts';
-import { openSnapshot } from '../../../src/io/postgres/sessions/snapshot.ts';
-import { runProgram } from '../../../src/io/process/program.ts';
-import { readAllBytes } from '../../../src/io/streams/chunks.ts';
+import { toInstant } from '#core/names.ts';
+import type { Artifact } from '#core/sets/receipts.ts';
+import { type PostgresSource, parseConnection } from '#io/postgres/connection.ts';
+import { type DumpOptions, dumpDatabase } from '#io/postgres/dumps/dump.ts';
+import type { ThrowawayPostgres } from '#io/postgres/servers/server.ts';
+import { openSnapshot } from '#io/postgres/sessions/snapshot.ts';
+import { runProgram } from '#io/process/program.ts';
+import { readAllBytes } from '#io/streams/chunks.ts';
 
 /** Every table with rows is read in ranges of a few pages, and the buffers run out. */
 export const TINY_RANGES = { minTableBytes: 1, rangeBytes: 50_000, bufferBytes: 10_000, maxBuffers: 16 };

@@ -2,9 +2,9 @@ import { execFile } from 'node:child_process';
 import { hash } from 'node:crypto';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import type { LeftOut } from '../../../src/core/restore/left-out.ts';
-import { type PostgresSource } from '../../../src/io/postgres/connection.ts';
-import { openDumpForRestore, type RestoreOptions, restoreOpenedDump } from '../../../src/io/postgres/restore.ts';
+import type { LeftOut } from '#core/restore/left-out.ts';
+import { type PostgresSource } from '#io/postgres/connection.ts';
+import { openDumpForRestore, type RestoreOptions, restoreOpenedDump } from '#io/postgres/restore.ts';
 
 /** Makes the calls of `restore apply` for one dump: opens it, restores it and closes it. */
 export async function restoreDump(

@@ -1,9 +1,9 @@
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import type { ThrowawayOptions, ThrowawayPostgres } from '../../../src/io/postgres/servers/server.ts';
-import { createFolderVault } from '../../../src/local/folder/folder-vault.ts';
-import { generateSigningKeyFile } from '../../../src/local/keys/key-file-signer.ts';
-import { findNewestManifest } from '../../../src/vault/sets/newest.ts';
+import type { ThrowawayOptions, ThrowawayPostgres } from '#io/postgres/servers/server.ts';
+import { createFolderVault } from '#local/folder/folder-vault.ts';
+import { generateSigningKeyFile } from '#local/keys/key-file-signer.ts';
+import { findNewestManifest } from '#vault/sets/newest.ts';
 import { createTempFolder } from '../chain/geth.ts';
 import { SCHEMA } from '../restore/toy-synchronizer.ts';
 import { connectPostgres } from '../sets/demo-network.ts';

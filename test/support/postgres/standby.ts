@@ -3,8 +3,8 @@ import { chown, mkdtemp, rm, stat } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { tryStartServer } from '../../../src/io/postgres/servers/process.ts';
-import type { ThrowawayPostgres } from '../../../src/io/postgres/servers/server.ts';
+import { tryStartServer } from '#io/postgres/servers/process.ts';
+import type { ThrowawayPostgres } from '#io/postgres/servers/server.ts';
 
 /** Settings with which a server can have standbys, and commits wait for those that it names. */
 export const REPLICATION_SETTINGS = { wal_level: 'replica', max_wal_senders: '5', synchronous_commit: 'on' };

@@ -6,8 +6,8 @@ import {
   startThrowawayPostgres,
   type ThrowawayOptions,
   type ThrowawayPostgres,
-} from '../../../src/io/postgres/servers/server.ts';
-import { runProgram } from '../../../src/io/process/program.ts';
+} from '#io/postgres/servers/server.ts';
+import { runProgram } from '#io/process/program.ts';
 
 /** Made by the global setup. Benchmarks, which share some fixtures, have none. */
 const RUN_FOLDER = process.env['LEDGERHOLD_TEST_RUN'];

@@ -4,9 +4,9 @@ import { chmod, chown, mkdtemp, readdir, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { explainIfPgBackRestTooOld } from '../../../src/features/checks/databases/archives.ts';
-import { findUnprivilegedUserIfRoot, requireServerToolFolder } from '../../../src/io/postgres/servers/server.ts';
-import { reserveFreePorts } from '../../../src/io/process/supervised-program.ts';
+import { explainIfPgBackRestTooOld } from '#features/checks/databases/archives.ts';
+import { findUnprivilegedUserIfRoot, requireServerToolFolder } from '#io/postgres/servers/server.ts';
+import { reserveFreePorts } from '#io/process/supervised-program.ts';
 import { pollUntilDefined } from '../processes.ts';
 import { SCHEMA } from '../restore/toy-synchronizer.ts';
 

@@ -1,8 +1,8 @@
-import { toInstant } from '../../../src/core/names.ts';
-import { NO_TURNS } from '../../../src/core/read-back/queue.ts';
-import { DAY_MS } from '../../../src/core/time/day.ts';
-import type { Vault } from '../../../src/core/vault.ts';
-import { openReadRegister } from '../../../src/vault/read-back/coverage.ts';
+import { toInstant } from '#core/names.ts';
+import { NO_TURNS } from '#core/read-back/queue.ts';
+import { DAY_MS } from '#core/time/day.ts';
+import type { Vault } from '#core/vault.ts';
+import { openReadRegister } from '#vault/read-back/coverage.ts';
 import type { Keys } from '../sets/toy-sets.ts';
 
 /** Records that a node's first backup has waited 36 days for its read. */

@@ -1,9 +1,9 @@
 import { readFileSync } from 'node:fs';
-import { RestorePlan } from '../../../src/core/restore/plan.ts';
-import { restorePlannedDatabases } from '../../../src/features/restore/kinds/dump/load/restore.ts';
-import { createAgeDecryption } from '../../../src/io/crypto/age.ts';
-import { createFolderVault } from '../../../src/local/folder/folder-vault.ts';
-import { getProtocol } from '../../../src/protocols/registry.ts';
+import { RestorePlan } from '#core/restore/plan.ts';
+import { restorePlannedDatabases } from '#features/restore/kinds/dump/load/restore.ts';
+import { createAgeDecryption } from '#io/crypto/age.ts';
+import { createFolderVault } from '#local/folder/folder-vault.ts';
+import { getProtocol } from '#protocols/registry.ts';
 
 /** The input of this program, on stdin. It applies the plan, and kills itself at the given step. */
 export interface CrashRequest {

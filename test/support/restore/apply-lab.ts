@@ -3,12 +3,12 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeEach, jest } from '@jest/globals';
-import { NodeName, toInstant } from '../../../src/core/names.ts';
-import { buildRestorePlan, type PlannedTarget, type RestorePlan } from '../../../src/core/restore/plan.ts';
-import type { RdsTarget } from '../../../src/core/restore/rds.ts';
-import { Run } from '../../../src/core/sets/run.ts';
-import type { ApplyRequest } from '../../../src/features/restore/contracts/target.ts';
-import { sha256 } from '../../../src/io/crypto/digest.ts';
+import { NodeName, toInstant } from '#core/names.ts';
+import { buildRestorePlan, type PlannedTarget, type RestorePlan } from '#core/restore/plan.ts';
+import type { RdsTarget } from '#core/restore/rds.ts';
+import { Run } from '#core/sets/run.ts';
+import type { ApplyRequest } from '#features/restore/contracts/target.ts';
+import { sha256 } from '#io/crypto/digest.ts';
 import { FakeDatabaseServer } from '../../fakes/database-server.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
 import { mockSource, replaceExports } from './replace-exports.ts';
@@ -62,7 +62,7 @@ mockSource('aws/snapshots/open', {
     },
   }),
 });
-const { pause } = await import('../../../src/local/timers.ts');
+const { pause } = await import('#local/timers.ts');
 // RDS is asked again at once, and the watch for writers polls only where the restore tells it to.
 await replaceExports('local/timers', {
   pause: (seconds: number, signal: AbortSignal) => pause(seconds === 4 || seconds >= 15 ? 0 : 600, signal),
@@ -101,7 +101,7 @@ await replaceExports('io/postgres/restore', {
 await replaceExports('io/postgres/restores/permissions', { queryNodeRoles: async () => ({ owners: [], writers: [] }) });
 await replaceExports('local/keys/key-file-signer', { createKeyFileSigner: async () => keys.signer });
 await replaceExports('features/shared/vaults', { openVault, openWritableVault: openVault, openPlanVault: openVault });
-export const { prepareReplacements } = await import('../../../src/features/restore/kinds/volume/claims.ts');
+export const { prepareReplacements } = await import('#features/restore/kinds/volume/claims.ts');
 const claim = {
   assertUnused: async () => {
     if (lab.isClaimUsed) throw new Error('a pod uses the claim');
@@ -113,9 +113,9 @@ await replaceExports('features/restore/survey/changes', { describeChangesSincePl
 await replaceExports('features/restore/survey/other-nodes', {
   findConflictsWithUnrestoredDatabases: async () => lab.conflicts,
 });
-const { applyRestore } = await import('../../../src/features/restore/apply/apply.ts');
-const { canton } = await import('../../../src/protocols/canton/canton.ts');
-const { loadCheckedSet } = await import('../../../src/vault/verify/verified-set.ts');
+const { applyRestore } = await import('#features/restore/apply/apply.ts');
+const { canton } = await import('#protocols/canton/canton.ts');
+const { loadCheckedSet } = await import('#vault/verify/verified-set.ts');
 const { loadTestContext } = await import('../context.ts');
 const { buildReading, generateKeys, runToyBackup } = await import('../sets/toy-sets.ts');
 const { buildToySnapshotReference } = await import('../snapshots/sets.ts');

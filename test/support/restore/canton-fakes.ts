@@ -1,5 +1,5 @@
-import type { Run } from '../../../src/features/restore/contracts/recovery.ts';
-import { type PostgresSource, parseConnection } from '../../../src/io/postgres/connection.ts';
+import type { Run } from '#features/restore/contracts/recovery.ts';
+import { type PostgresSource, parseConnection } from '#io/postgres/connection.ts';
 import type { Address, CantonWorld } from './canton-world.ts';
 import type { FailoverWorld } from './failover-world.ts';
 import { mockSource, replaceExports as replace } from './replace-exports.ts';
@@ -80,7 +80,7 @@ export async function loadCantonWorld(): Promise<typeof CantonWorld> {
   await replace('features/restore/kinds/volume/claims', {
     prepareReplacements: async () => (world() as VolumeWorld).listReplacements(),
   });
-  const { buildVolumeSteps } = await import('../../../src/features/restore/kinds/volume/steps.ts');
+  const { buildVolumeSteps } = await import('#features/restore/kinds/volume/steps.ts');
   const withClaim: typeof buildVolumeSteps = (set, ...rest) =>
     buildVolumeSteps({ ...set, manifest: { ...set.manifest, facts: world().volumeFacts } }, ...rest);
   await replace('features/restore/kinds/volume/steps', { buildVolumeSteps: withClaim });

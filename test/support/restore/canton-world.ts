@@ -2,28 +2,23 @@ import { randomUUID } from 'node:crypto';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { NodeName, toInstant } from '../../../src/core/names.ts';
-import { buildRestorePlan, type PlannedTarget, type RestorePlan } from '../../../src/core/restore/plan.ts';
-import { MARK_FORMAT } from '../../../src/core/restore/state.ts';
-import type { FactRow, Facts } from '../../../src/core/sets/facts.ts';
-import { Run as BackupRun } from '../../../src/core/sets/run.ts';
-import type { Run } from '../../../src/features/restore/contracts/recovery.ts';
-import type { ApplyResult } from '../../../src/features/restore/contracts/results.ts';
-import type { Service } from '../../../src/features/restore/deployment/deployment.ts';
-import { unblockBackupsAfterRestore } from '../../../src/features/restore/run/resume.ts';
-import {
-  abandonRecovery,
-  type RunRequest,
-  type RunResult,
-  runRecovery,
-} from '../../../src/features/restore/run/run.ts';
-import type { Context } from '../../../src/features/shared/context.ts';
-import { sha256 } from '../../../src/io/crypto/digest.ts';
-import { DatabaseUnavailable } from '../../../src/io/postgres/errors.ts';
-import type { CollationMismatch } from '../../../src/io/postgres/servers/collations.ts';
-import { canton } from '../../../src/protocols/canton/canton.ts';
-import { buildBackupGuardFromRestoreLog } from '../../../src/vault/sets/backup-guard.ts';
-import { loadCheckedSet, type VerifiedSet } from '../../../src/vault/verify/verified-set.ts';
+import { NodeName, toInstant } from '#core/names.ts';
+import { buildRestorePlan, type PlannedTarget, type RestorePlan } from '#core/restore/plan.ts';
+import { MARK_FORMAT } from '#core/restore/state.ts';
+import type { FactRow, Facts } from '#core/sets/facts.ts';
+import { Run as BackupRun } from '#core/sets/run.ts';
+import type { Run } from '#features/restore/contracts/recovery.ts';
+import type { ApplyResult } from '#features/restore/contracts/results.ts';
+import type { Service } from '#features/restore/deployment/deployment.ts';
+import { unblockBackupsAfterRestore } from '#features/restore/run/resume.ts';
+import { abandonRecovery, type RunRequest, type RunResult, runRecovery } from '#features/restore/run/run.ts';
+import type { Context } from '#features/shared/context.ts';
+import { sha256 } from '#io/crypto/digest.ts';
+import { DatabaseUnavailable } from '#io/postgres/errors.ts';
+import type { CollationMismatch } from '#io/postgres/servers/collations.ts';
+import { canton } from '#protocols/canton/canton.ts';
+import { buildBackupGuardFromRestoreLog } from '#vault/sets/backup-guard.ts';
+import { loadCheckedSet, type VerifiedSet } from '#vault/verify/verified-set.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
 import { loadTestContext } from '../context.ts';
 import { buildReading, generateKeys, runToyBackup } from '../sets/toy-sets.ts';

@@ -1,10 +1,10 @@
 import { SecretsManagerClient } from '@aws-sdk/client-secrets-manager';
-import { retainNode } from '../../../lambdas/retain-node/contract.ts';
-import { run } from '../../../lambdas/retain-node/run.ts';
-import { createCopyJanitor } from '../../../src/aws/drills/copy-janitor.ts';
-import { createSnapshotJanitor } from '../../../src/aws/snapshots/janitor.ts';
-import { parseStepInput } from '../../../src/core/step.ts';
-import { getProtocol } from '../../../src/protocols/registry.ts';
+import { createCopyJanitor } from '#aws/drills/copy-janitor.ts';
+import { createSnapshotJanitor } from '#aws/snapshots/janitor.ts';
+import { parseStepInput } from '#core/step.ts';
+import { retainNode } from '#lambdas/retain-node/contract.ts';
+import { run } from '#lambdas/retain-node/run.ts';
+import { getProtocol } from '#protocols/registry.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
 import { parseIdParam } from '../../fakes/snapshots/state.ts';
 import { type Answer, type Params, serveQueryProtocol } from '../../fakes/snapshots/wire.ts';

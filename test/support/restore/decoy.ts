@@ -1,6 +1,6 @@
 import { lstat, readdir, readFile, readlink } from 'node:fs/promises';
 import { join } from 'node:path';
-import { sha256 } from '../../../src/io/crypto/digest.ts';
+import { sha256 } from '#io/crypto/digest.ts';
 
 /** Describes all that is in the folders of a node that a restore test must leave alone. Follows no link. */
 export async function describeFolders(...folders: readonly string[]): Promise<Record<string, string>> {

@@ -1,10 +1,10 @@
-import { getErrorMessage, LedgerholdError } from '../../../src/core/errors.ts';
-import { toInstant } from '../../../src/core/names.ts';
-import { openNotes } from '../../../src/core/restore/notes/notes.ts';
-import type { RunRecord } from '../../../src/core/restore/run-record.ts';
-import type { Recovery, Run } from '../../../src/features/restore/contracts/recovery.ts';
-import { type LoopOptions, runSteps } from '../../../src/features/restore/loop/loop.ts';
-import type { PendingStep } from '../../../src/features/restore/loop/result.ts';
+import { getErrorMessage, LedgerholdError } from '#core/errors.ts';
+import { toInstant } from '#core/names.ts';
+import { openNotes } from '#core/restore/notes/notes.ts';
+import type { RunRecord } from '#core/restore/run-record.ts';
+import type { Recovery, Run } from '#features/restore/contracts/recovery.ts';
+import { type LoopOptions, runSteps } from '#features/restore/loop/loop.ts';
+import type { PendingStep } from '#features/restore/loop/result.ts';
 
 /** The commands with which a person drives a recovery. */
 export interface RecoveryCommands {

@@ -1,8 +1,8 @@
-import { ProbeUnavailable } from '../../../src/core/aws/probe.ts';
-import type { WorkflowReport } from '../../../src/core/restore/workflow.ts';
-import type { Facts } from '../../../src/core/sets/facts.ts';
-import type { runSteps } from '../../../src/features/restore/loop/loop.ts';
-import { DatabaseUnavailable } from '../../../src/io/postgres/errors.ts';
+import { ProbeUnavailable } from '#core/aws/probe.ts';
+import type { WorkflowReport } from '#core/restore/workflow.ts';
+import type { Facts } from '#core/sets/facts.ts';
+import type { runSteps } from '#features/restore/loop/loop.ts';
+import { DatabaseUnavailable } from '#io/postgres/errors.ts';
 import { overrideFunction } from '../override.ts';
 import type { WorkflowStack } from './recovery-workflow.ts';
 import { mockSource, replaceExports } from './replace-exports.ts';
@@ -31,7 +31,7 @@ mockSource('protocols/readers/database-reader', {
   createDirectReader: () => new Proxy({}, { get: () => unreachable }),
 });
 await replaceExports('local/timers', { pause: async () => current.wait() });
-const loop = await import('../../../src/features/restore/loop/loop.ts');
+const loop = await import('#features/restore/loop/loop.ts');
 const runWatchedSteps: typeof runSteps = (recovery, run, journal, options) =>
   loop.runSteps(recovery, run, journal, {
     ...options,
@@ -44,7 +44,7 @@ const runWatchedSteps: typeof runSteps = (recovery, run, journal, options) =>
 await replaceExports('features/restore/loop/loop', { runSteps: runWatchedSteps });
 const { startWorkflowStack } = await import('./recovery-workflow.ts');
 const { SECRET } = await import('./rds-stack.ts');
-const { canton } = await import('../../../src/protocols/canton/canton.ts');
+const { canton } = await import('#protocols/canton/canton.ts');
 
 export class RdsParticipant {
   /** The CLI measures its time limits with the monotonic clock. */

@@ -1,12 +1,8 @@
 import { randomUUID } from 'node:crypto';
-import type { StandbyState } from '../../../src/core/replication/failover.ts';
-import type { Run } from '../../../src/features/restore/contracts/recovery.ts';
-import {
-  type FailoverRequest,
-  type FailoverResult,
-  planFailover,
-} from '../../../src/features/restore/failover/failover.ts';
-import { DatabaseUnavailable } from '../../../src/io/postgres/errors.ts';
+import type { StandbyState } from '#core/replication/failover.ts';
+import type { Run } from '#features/restore/contracts/recovery.ts';
+import { type FailoverRequest, type FailoverResult, planFailover } from '#features/restore/failover/failover.ts';
+import { DatabaseUnavailable } from '#io/postgres/errors.ts';
 import { type Address, CantonWorld } from './canton-world.ts';
 
 const at = (host: string) => ({ url: `postgres://canton@${host}.localhost:1/participant` });

@@ -1,6 +1,6 @@
-import type { StepCheck } from '../../../src/core/restore/steps.ts';
-import type { RunState, Step } from '../../../src/features/restore/contracts/recovery.ts';
-import type { StepEvent } from '../../../src/features/restore/loop/loop.ts';
+import type { StepCheck } from '#core/restore/steps.ts';
+import type { RunState, Step } from '#features/restore/contracts/recovery.ts';
+import type { StepEvent } from '#features/restore/loop/loop.ts';
 
 /** Options for a run in which something happens each time that a step ends. */
 export const after = (id: string, happen: () => unknown) => ({

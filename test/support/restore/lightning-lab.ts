@@ -2,24 +2,24 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, jest } from '@jest/globals';
-import type { Recovery } from '../../../src/features/restore/contracts/recovery.ts';
-import type { Context } from '../../../src/features/shared/context.ts';
-import { memoize } from '../../../src/io/async/memoize.ts';
-import * as secrets from '../../../src/protocols/lightning/secret.ts';
+import type { Recovery } from '#features/restore/contracts/recovery.ts';
+import type { Context } from '#features/shared/context.ts';
+import { memoize } from '#io/async/memoize.ts';
+import * as secrets from '#protocols/lightning/secret.ts';
 import type { LightningWorld as World } from './lightning-world.ts';
 import type { WalletBackup } from './wallet-backup.ts';
 
 // Import this before any other code of a recovery: it replaces the connection to the replica.
 let world: World;
-jest.unstable_mockModule('../../../src/features/lightning/connect.ts', () => ({
+jest.unstable_mockModule('#features/lightning/connect.ts', () => ({
   connectReplica: async () => world.connect(),
 }));
-jest.unstable_mockModule('../../../src/features/lightning/start/probe.ts', () => ({
+jest.unstable_mockModule('#features/lightning/start/probe.ts', () => ({
   probePlugin: async () => world.pluginFailure,
 }));
 // Hundreds of recoveries derive the same id.
 const deriveOnce = memoize((hex: string) => secrets.deriveNodeId(Buffer.from(hex, 'hex')));
-jest.unstable_mockModule('../../../src/protocols/lightning/secret.ts', () => ({
+jest.unstable_mockModule('#protocols/lightning/secret.ts', () => ({
   ...secrets,
   deriveNodeId: (bytes: Uint8Array) => deriveOnce(Buffer.from(bytes).toString('hex')),
 }));

@@ -1,6 +1,6 @@
-import type { Part, State } from '../../../src/core/restore/fit.ts';
-import type { EarlierRestore } from '../../../src/core/restore/timeline.ts';
-import type { Counter } from '../../../src/core/sets/positions.ts';
+import type { Part, State } from '#core/restore/fit.ts';
+import type { EarlierRestore } from '#core/restore/timeline.ts';
+import type { Counter } from '#core/sets/positions.ts';
 import { createSeededRandom, type SeededRandom } from '../seeded-random.ts';
 
 /** What a component has done: the ids of all its events, by synchronizer. An app and a ledger use `ledger`. */

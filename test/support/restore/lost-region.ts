@@ -1,11 +1,11 @@
 import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { createRdsCopier } from '../../../src/aws/snapshots/copier.ts';
-import type { Vault } from '../../../src/core/vault.ts';
-import { createFolderVault } from '../../../src/local/folder/folder-vault.ts';
-import { copyMissingVaultObjects } from '../../../src/vault/copies/copy-vault.ts';
-import { listUncopiedSnapshots } from '../../../src/vault/copies/missing-copies.ts';
-import { type PendingCopy, readPendingCopy, writeSnapshotCopyRecord } from '../../../src/vault/copies/pending-copy.ts';
+import { createRdsCopier } from '#aws/snapshots/copier.ts';
+import type { Vault } from '#core/vault.ts';
+import { createFolderVault } from '#local/folder/folder-vault.ts';
+import { copyMissingVaultObjects } from '#vault/copies/copy-vault.ts';
+import { listUncopiedSnapshots } from '#vault/copies/missing-copies.ts';
+import { type PendingCopy, readPendingCopy, writeSnapshotCopyRecord } from '#vault/copies/pending-copy.ts';
 import { createFakeRds, type FakeRds } from '../../fakes/snapshots/rds.ts';
 import { holdStatus } from '../../fakes/snapshots/state.ts';
 import { serve } from '../loopback.ts';

@@ -2,21 +2,21 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, jest } from '@jest/globals';
-import type { Recovery } from '../../../src/features/restore/contracts/recovery.ts';
-import type { Context } from '../../../src/features/shared/context.ts';
-import type { Endpoint, JsonRpc } from '../../../src/io/http/json-rpc.ts';
-import { systemRetryTiming } from '../../../src/protocols/shared/retry.ts';
+import type { Recovery } from '#features/restore/contracts/recovery.ts';
+import type { Context } from '#features/shared/context.ts';
+import type { Endpoint, JsonRpc } from '#io/http/json-rpc.ts';
+import { systemRetryTiming } from '#protocols/shared/retry.ts';
 import type { MultiChainWorld as World } from './multichain-world.ts';
 
 // Import this before any other code of a recovery: it replaces the connection to the nodes.
 export let world: World;
 export const isLocked = jest.fn(async () => world.isRunning);
-jest.unstable_mockModule('../../../src/io/http/json-rpc.ts', () => ({
+jest.unstable_mockModule('#io/http/json-rpc.ts', () => ({
   createJsonRpcClient:
     ({ url }: Endpoint): JsonRpc =>
     async (calls) => ({ kind: 'answers', bytes: 0, outcomes: calls.map((call) => world.answer(url, call)) }),
 }));
-jest.unstable_mockModule('../../../src/io/system/file-locks.ts', () => ({
+jest.unstable_mockModule('#io/system/file-locks.ts', () => ({
   isLocked,
   findLockHolderPid: async () => undefined,
 }));

@@ -1,12 +1,12 @@
 import { randomBytes } from 'node:crypto';
 import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import type { Recovery } from '../../../src/features/restore/contracts/recovery.ts';
-import type { ApplyResult } from '../../../src/features/restore/contracts/results.ts';
-import type { Context } from '../../../src/features/shared/context.ts';
-import { HostUnreachable } from '../../../src/io/http/http-errors.ts';
-import type { RpcCall, RpcOutcome } from '../../../src/io/http/json-rpc.ts';
-import { readOption } from '../../../src/protocols/multichain/conf.ts';
+import type { Recovery } from '#features/restore/contracts/recovery.ts';
+import type { ApplyResult } from '#features/restore/contracts/results.ts';
+import type { Context } from '#features/shared/context.ts';
+import { HostUnreachable } from '#io/http/http-errors.ts';
+import type { RpcCall, RpcOutcome } from '#io/http/json-rpc.ts';
+import { readOption } from '#protocols/multichain/conf.ts';
 import { type Block, createChainView, makeId } from '../../fakes/multichain/blocks.ts';
 import { deriveKey, type WalletKey } from '../../fakes/multichain/codec.ts';
 import { type Disk, type Member, makeMesh } from '../../fakes/multichain/mesh.ts';

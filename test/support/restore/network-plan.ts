@@ -1,5 +1,5 @@
-import type { NetworkPlan } from '../../../src/core/restore/network-plan.ts';
-import type { RestorePlan } from '../../../src/core/restore/plan.ts';
+import type { NetworkPlan } from '#core/restore/network-plan.ts';
+import type { RestorePlan } from '#core/restore/plan.ts';
 
 /** The plan of a network whose nodes in `plans` are lost. `store` writes a node's plan, and returns its file name. */
 export function buildNetworkPlan(plans: readonly RestorePlan[], store: (plan: object) => string): NetworkPlan {

@@ -1,6 +1,6 @@
 import { basename } from 'node:path';
-import type { RestorePlan } from '../../../src/core/restore/plan.ts';
-import type { Run } from '../../../src/features/restore/contracts/recovery.ts';
+import type { RestorePlan } from '#core/restore/plan.ts';
+import type { Run } from '#features/restore/contracts/recovery.ts';
 import { type Address, CantonWorld, type Database } from './canton-world.ts';
 import { buildNetworkPlan } from './network-plan.ts';
 

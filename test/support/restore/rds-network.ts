@@ -1,10 +1,10 @@
 import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { ComponentName, NetworkName, NodeName } from '../../../src/core/names.ts';
-import { createFolderVault } from '../../../src/local/folder/folder-vault.ts';
-import { canton } from '../../../src/protocols/canton/canton.ts';
-import { initOrAssertVaultNetwork } from '../../../src/vault/logs/format.ts';
+import { ComponentName, NetworkName, NodeName } from '#core/names.ts';
+import { createFolderVault } from '#local/folder/folder-vault.ts';
+import { canton } from '#protocols/canton/canton.ts';
+import { initOrAssertVaultNetwork } from '#vault/logs/format.ts';
 import { databaseCalls } from '../../fakes/snapshots/databases.ts';
 import { createFakeRds, type FakeRds } from '../../fakes/snapshots/rds.ts';
 import { type Handlers, holdStatus } from '../../fakes/snapshots/state.ts';

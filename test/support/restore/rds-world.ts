@@ -1,9 +1,9 @@
-import type { CaptureOrder } from '../../../src/core/ports.ts';
-import type { RestorePlan } from '../../../src/core/restore/plan.ts';
-import { buildRestoreTags, type FoundCopy, type NamedInRds, type RdsTarget } from '../../../src/core/restore/rds.ts';
-import type { Facts } from '../../../src/core/sets/facts.ts';
-import { avoidUsedNames } from '../../../src/features/restore/kinds/rds/needs.ts';
-import { DatabaseUnavailable } from '../../../src/io/postgres/errors.ts';
+import type { CaptureOrder } from '#core/ports.ts';
+import type { RestorePlan } from '#core/restore/plan.ts';
+import { buildRestoreTags, type FoundCopy, type NamedInRds, type RdsTarget } from '#core/restore/rds.ts';
+import type { Facts } from '#core/sets/facts.ts';
+import { avoidUsedNames } from '#features/restore/kinds/rds/needs.ts';
+import { DatabaseUnavailable } from '#io/postgres/errors.ts';
 import { buildToySnapshotReference } from '../snapshots/sets.ts';
 import { type Address, CantonWorld, type Database } from './canton-world.ts';
 

@@ -1,5 +1,5 @@
 import type * as z from 'zod';
-import { RecoveryRunJson } from '../../../src/features/restore/run/json.ts';
+import { RecoveryRunJson } from '#features/restore/run/json.ts';
 import type { CliResult } from '../cli/cli.ts';
 
 type RunOutput = z.infer<typeof RecoveryRunJson>;

@@ -1,4 +1,4 @@
-import type { Recovery } from '../../../src/features/restore/contracts/recovery.ts';
+import type { Recovery } from '#features/restore/contracts/recovery.ts';
 import { loadCantonWorld } from './canton-fakes.ts';
 import type { CantonWorld } from './canton-world.ts';
 

@@ -1,9 +1,9 @@
-import { createDeploymentExecutionsClient } from '../../../src/aws/deployment/executions.ts';
-import { getRecoveryMachineName } from '../../../src/core/aws/deployed-names.ts';
-import type { Clock } from '../../../src/core/ports.ts';
-import { advanceRecovery, type WorkflowReport } from '../../../src/core/restore/workflow.ts';
-import { parseStepInput, parseStepOutput } from '../../../src/core/step.ts';
-import { invokeRecovery } from '../../../src/features/restore/run/workflow/invoke.ts';
+import { createDeploymentExecutionsClient } from '#aws/deployment/executions.ts';
+import { getRecoveryMachineName } from '#core/aws/deployed-names.ts';
+import type { Clock } from '#core/ports.ts';
+import { advanceRecovery, type WorkflowReport } from '#core/restore/workflow.ts';
+import { parseStepInput, parseStepOutput } from '#core/step.ts';
+import { invokeRecovery } from '#features/restore/run/workflow/invoke.ts';
 import type { FakeExecution } from '../../fakes/aws/step-functions.ts';
 import { overrideFunction } from '../override.ts';
 import { startStack } from './rds-stack.ts';

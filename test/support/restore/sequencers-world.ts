@@ -1,5 +1,5 @@
-import type { RestorePlan } from '../../../src/core/restore/plan.ts';
-import { canton } from '../../../src/protocols/canton/canton.ts';
+import type { RestorePlan } from '#core/restore/plan.ts';
+import { canton } from '#protocols/canton/canton.ts';
 import { type Address, getBackupTime } from './canton-world.ts';
 import { DatabasesWorld, type Tables } from './databases-world.ts';
 

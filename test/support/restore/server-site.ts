@@ -1,7 +1,7 @@
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { generateAgeIdentity } from '../../../src/io/crypto/age.ts';
-import { generateSigningKeyFile } from '../../../src/local/keys/key-file-signer.ts';
+import { generateAgeIdentity } from '#io/crypto/age.ts';
+import { generateSigningKeyFile } from '#local/keys/key-file-signer.ts';
 import { createTempFolder } from '../chain/geth.ts';
 import { runCli } from '../cli/cli.ts';
 import { startDebianServer } from '../postgres/debian-server.ts';

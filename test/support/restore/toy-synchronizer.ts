@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type pg from 'pg';
-import type { ThrowawayPostgres } from '../../../src/io/postgres/servers/server.ts';
+import type { ThrowawayPostgres } from '#io/postgres/servers/server.ts';
 import { readTestTime } from '../clock.ts';
 import { startTestPostgres } from '../postgres/test-server.ts';
 import { connectPostgres } from '../sets/demo-network.ts';

@@ -1,9 +1,9 @@
 import { readFile, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect } from '@jest/globals';
-import { formatIsoSeconds } from '../../../src/core/names.ts';
-import { openStoredLog } from '../../../src/io/postgres/wal/stored-log.ts';
-import { generateSigningKeyFile } from '../../../src/local/keys/key-file-signer.ts';
+import { formatIsoSeconds } from '#core/names.ts';
+import { openStoredLog } from '#io/postgres/wal/stored-log.ts';
+import { generateSigningKeyFile } from '#local/keys/key-file-signer.ts';
 import { runCli } from '../cli/cli.ts';
 import type { WrittenLog } from '../postgres/turbulent-log.ts';
 import type { TurbulentServer } from '../postgres/turbulent-server.ts';

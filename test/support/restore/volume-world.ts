@@ -1,6 +1,6 @@
-import { defineError } from '../../../src/core/errors.ts';
-import type { Run } from '../../../src/features/restore/contracts/recovery.ts';
-import { VolumeNotBack } from '../../../src/features/restore/shared/errors.ts';
+import { defineError } from '#core/errors.ts';
+import type { Run } from '#features/restore/contracts/recovery.ts';
+import { VolumeNotBack } from '#features/restore/shared/errors.ts';
 import { CantonWorld, getBackupTime } from './canton-world.ts';
 
 const ClaimNotReplaced = defineError('ClaimNotReplaced', 'refused');

@@ -1,13 +1,13 @@
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import type { RecoveryOptions } from '../../../src/core/restore/run-record.ts';
-import { backUpNode } from '../../../src/features/backup/back-up-node.ts';
-import type { Recovery, Run } from '../../../src/features/restore/contracts/recovery.ts';
-import { buildRecovery } from '../../../src/features/restore/plan/build-recovery.ts';
-import { loadPlan } from '../../../src/features/restore/run/plans.ts';
-import { planBestRoute } from '../../../src/features/restore/run/route.ts';
-import type { Context } from '../../../src/features/shared/context.ts';
-import { generateSigningKeyFile } from '../../../src/local/keys/key-file-signer.ts';
+import type { RecoveryOptions } from '#core/restore/run-record.ts';
+import { backUpNode } from '#features/backup/back-up-node.ts';
+import type { Recovery, Run } from '#features/restore/contracts/recovery.ts';
+import { buildRecovery } from '#features/restore/plan/build-recovery.ts';
+import { loadPlan } from '#features/restore/run/plans.ts';
+import { planBestRoute } from '#features/restore/run/route.ts';
+import type { Context } from '#features/shared/context.ts';
+import { generateSigningKeyFile } from '#local/keys/key-file-signer.ts';
 import { loadTestContext } from '../context.ts';
 
 /** One backup and its plan, which many worlds share. */

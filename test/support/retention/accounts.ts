@@ -1,21 +1,21 @@
 /** Two vaults in memory, with the real copy and each kind of pass. */
 
-import { run as copyVault } from '../../../lambdas/copy-vault/run.ts';
-import type { CopyRetention } from '../../../lambdas/prune-copies/contract.ts';
-import { run as pruneCopies } from '../../../lambdas/prune-copies/run.ts';
-import type { RetainPolicy } from '../../../lambdas/retain-node/contract.ts';
-import { run as retainNode } from '../../../lambdas/retain-node/run.ts';
-import type { Result } from '../../../src/core/evidence/record.ts';
-import { formatSetId, NodeName, toInstant } from '../../../src/core/names.ts';
-import { ColdObject, VaultUnavailable } from '../../../src/core/vault.ts';
-import { sha256 } from '../../../src/io/crypto/digest.ts';
-import { getProtocol } from '../../../src/protocols/registry.ts';
-import { requireSetBySelector } from '../../../src/vault/logs/manifests.ts';
-import { openRetentionLog } from '../../../src/vault/policy/state.ts';
-import { readEvidence, recordResults } from '../../../src/vault/records/evidence.ts';
-import { appendRestoreEntry } from '../../../src/vault/records/restores.ts';
-import { prepareNodePass } from '../../../src/vault/retention/node-pass.ts';
-import { expireSet } from '../../../src/vault/sets/expire.ts';
+import type { Result } from '#core/evidence/record.ts';
+import { formatSetId, NodeName, toInstant } from '#core/names.ts';
+import { ColdObject, VaultUnavailable } from '#core/vault.ts';
+import { sha256 } from '#io/crypto/digest.ts';
+import { run as copyVault } from '#lambdas/copy-vault/run.ts';
+import type { CopyRetention } from '#lambdas/prune-copies/contract.ts';
+import { run as pruneCopies } from '#lambdas/prune-copies/run.ts';
+import type { RetainPolicy } from '#lambdas/retain-node/contract.ts';
+import { run as retainNode } from '#lambdas/retain-node/run.ts';
+import { getProtocol } from '#protocols/registry.ts';
+import { requireSetBySelector } from '#vault/logs/manifests.ts';
+import { openRetentionLog } from '#vault/policy/state.ts';
+import { readEvidence, recordResults } from '#vault/records/evidence.ts';
+import { appendRestoreEntry } from '#vault/records/restores.ts';
+import { prepareNodePass } from '#vault/retention/node-pass.ts';
+import { expireSet } from '#vault/sets/expire.ts';
 import { CountingVault } from '../../fakes/counting-vault.ts';
 import { NETWORK } from '../growth/long-histories.ts';
 import { type BackupOptions, backUpParticipant, NODE } from './site.ts';

@@ -1,6 +1,6 @@
-import type { NodeName } from '../../../src/core/names.ts';
-import { Captured } from '../../../src/core/sets/receipts.ts';
-import type { Vault } from '../../../src/core/vault.ts';
+import type { NodeName } from '#core/names.ts';
+import { Captured } from '#core/sets/receipts.ts';
+import type { Vault } from '#core/vault.ts';
 import { buildToyRun, createToySteps, generateKeys } from '../sets/toy-sets.ts';
 
 /** Takes a toy backup whose receipts have these notes. */

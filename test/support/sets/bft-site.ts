@@ -1,9 +1,9 @@
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { createFolderVault } from '../../../src/local/folder/folder-vault.ts';
-import { generateSigningKeyFile } from '../../../src/local/keys/key-file-signer.ts';
-import { parseRestartNotes } from '../../../src/protocols/canton/orderer/state.ts';
-import { findNewestManifest } from '../../../src/vault/sets/newest.ts';
+import { createFolderVault } from '#local/folder/folder-vault.ts';
+import { generateSigningKeyFile } from '#local/keys/key-file-signer.ts';
+import { parseRestartNotes } from '#protocols/canton/orderer/state.ts';
+import { findNewestManifest } from '#vault/sets/newest.ts';
 import { createTempFolder } from '../chain/geth.ts';
 import { type CliOptions, runCli } from '../cli/cli.ts';
 import { startTestPostgres } from '../postgres/test-server.ts';

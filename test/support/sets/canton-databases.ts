@@ -1,7 +1,7 @@
 import { execFileSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { join } from 'node:path';
-import type { ThrowawayPostgres } from '../../../src/io/postgres/servers/server.ts';
+import type { ThrowawayPostgres } from '#io/postgres/servers/server.ts';
 import { renderPlainDump } from './canton-dumps.ts';
 import { CANTON_ROLES, type CantonRole, loadRecordedFacts } from './canton-facts.ts';
 

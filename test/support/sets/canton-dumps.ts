@@ -1,5 +1,5 @@
-import type { FactRow, Facts } from '../../../src/core/sets/facts.ts';
-import { canton } from '../../../src/protocols/canton/canton.ts';
+import type { FactRow, Facts } from '#core/sets/facts.ts';
+import { canton } from '#protocols/canton/canton.ts';
 
 /** Columns that have integers. All others have text. */
 const INTEGERS = /^(?:id|ts|request_id|migration_id|height|ledger_end|block_number|.*_ts|.*_idx)$/;

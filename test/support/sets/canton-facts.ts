@@ -1,5 +1,5 @@
 import { readFileSync } from 'node:fs';
-import type { FactAnswer, FactRow, Facts } from '../../../src/core/sets/facts.ts';
+import type { FactAnswer, FactRow, Facts } from '#core/sets/facts.ts';
 
 export const CANTON_ROLES = ['participant', 'mediator', 'sequencer'] as const;
 export type CantonRole = (typeof CANTON_ROLES)[number];

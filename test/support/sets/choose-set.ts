@@ -1,7 +1,7 @@
-import { chooseRecovery } from '../../../src/features/restore/plan/choose.ts';
-import type { ChosenSet } from '../../../src/features/restore/plan/set-plan.ts';
-import { surveyWholeNode } from '../../../src/features/restore/survey/choose-set.ts';
-import type { RecoverySurvey, SurveyOptions } from '../../../src/features/restore/survey/stored-sets.ts';
+import { chooseRecovery } from '#features/restore/plan/choose.ts';
+import type { ChosenSet } from '#features/restore/plan/set-plan.ts';
+import { surveyWholeNode } from '#features/restore/survey/choose-set.ts';
+import type { RecoverySurvey, SurveyOptions } from '#features/restore/survey/stored-sets.ts';
 
 export type SetCriteria = Partial<Pick<SurveyOptions, 'accept' | 'set' | 'to'>>;
 

@@ -1,11 +1,7 @@
 import pg from 'pg';
-import { APP_DATABASE, PARTICIPANT_DATABASE, startPostgresEngine } from '../../../src/cli/demo/network/engines.ts';
-import {
-  type DemoNetwork as Network,
-  type NetworkOptions,
-  startDemoNetwork,
-} from '../../../src/cli/demo/network/network.ts';
-import type { ThrowawayPostgres } from '../../../src/io/postgres/servers/server.ts';
+import { APP_DATABASE, PARTICIPANT_DATABASE, startPostgresEngine } from '#cli/demo/network/engines.ts';
+import { type DemoNetwork as Network, type NetworkOptions, startDemoNetwork } from '#cli/demo/network/network.ts';
+import type { ThrowawayPostgres } from '#io/postgres/servers/server.ts';
 import { readTestTime } from '../clock.ts';
 
 export interface DemoNetwork extends Network {

@@ -1,6 +1,6 @@
 import { randomBytes } from 'node:crypto';
-import { sendJson } from '../../../src/cli/demo/network/loopback-server.ts';
-import { buildIdentitiesDump, type EndpointFault } from '../../../src/cli/demo/network/validator-endpoint.ts';
+import { sendJson } from '#cli/demo/network/loopback-server.ts';
+import { buildIdentitiesDump, type EndpointFault } from '#cli/demo/network/validator-endpoint.ts';
 
 const HUGE_BYTES = 40 * 1024 * 1024;
 

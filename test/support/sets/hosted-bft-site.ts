@@ -1,6 +1,6 @@
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { generateSigningKeyFile } from '../../../src/local/keys/key-file-signer.ts';
+import { generateSigningKeyFile } from '#local/keys/key-file-signer.ts';
 import { runCli } from '../cli/cli.ts';
 import type { DatabaseHost, HostedServer } from '../postgres/database-host.ts';
 import { BFT_DATABASES, type BftDatabase, buildBftSchemas, startBftStandIn } from './bft-stand-in.ts';

@@ -1,5 +1,5 @@
 import { generateKeyPairSync, hash } from 'node:crypto';
-import { encodeMessage, wrapVersionedMessage } from '../../../src/protocols/canton/protobuf.ts';
+import { encodeMessage, wrapVersionedMessage } from '#protocols/canton/protobuf.ts';
 
 export interface PublicKey {
   readonly fingerprint: string;

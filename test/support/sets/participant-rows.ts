@@ -1,4 +1,4 @@
-import type { FactRow } from '../../../src/core/sets/facts.ts';
+import type { FactRow } from '#core/sets/facts.ts';
 
 export const NAMESPACE = `1220${'ab'.repeat(32)}`;
 export const PARTICIPANT = `PAR::alice::${NAMESPACE}`;

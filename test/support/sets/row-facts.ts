@@ -1,5 +1,5 @@
-import type { QueryFacts } from '../../../src/core/ports.ts';
-import type { FactAnswer, FactQuery, FactRow } from '../../../src/core/sets/facts.ts';
+import type { QueryFacts } from '#core/ports.ts';
+import type { FactAnswer, FactQuery, FactRow } from '#core/sets/facts.ts';
 
 /** A database as rows, by table. */
 export type Tables = Readonly<Record<string, readonly FactRow[]>>;

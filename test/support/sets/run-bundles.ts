@@ -3,17 +3,17 @@
  * with the Lambdas' environment and `RUN`, the run as JSON. Prints the error that ends it.
  */
 import { join } from 'node:path';
-import { claimSlot } from '../../../lambdas/claim-slot/contract.ts';
-import { failRun } from '../../../lambdas/fail-run/contract.ts';
-import { finishCapture } from '../../../lambdas/finish-capture/contract.ts';
-import { planWaves } from '../../../lambdas/plan-waves/contract.ts';
-import { pollCapture } from '../../../lambdas/poll-capture/contract.ts';
-import { preflight } from '../../../lambdas/preflight/contract.ts';
-import { promoteIdentities } from '../../../lambdas/promote-identities/contract.ts';
-import { sealManifest } from '../../../lambdas/seal-manifest/contract.ts';
-import { startCapture } from '../../../lambdas/start-capture/contract.ts';
-import { toCamelCase } from '../../../src/core/step.ts';
-import { createLocalWorkflowRuntime } from '../../../src/features/backup/runtime/runtime.ts';
+import { toCamelCase } from '#core/step.ts';
+import { createLocalWorkflowRuntime } from '#features/backup/runtime/runtime.ts';
+import { claimSlot } from '#lambdas/claim-slot/contract.ts';
+import { failRun } from '#lambdas/fail-run/contract.ts';
+import { finishCapture } from '#lambdas/finish-capture/contract.ts';
+import { planWaves } from '#lambdas/plan-waves/contract.ts';
+import { pollCapture } from '#lambdas/poll-capture/contract.ts';
+import { preflight } from '#lambdas/preflight/contract.ts';
+import { promoteIdentities } from '#lambdas/promote-identities/contract.ts';
+import { sealManifest } from '#lambdas/seal-manifest/contract.ts';
+import { startCapture } from '#lambdas/start-capture/contract.ts';
 import { loadBuiltWorkflow } from '../workflows.ts';
 
 const [folder = ''] = process.argv.slice(2);

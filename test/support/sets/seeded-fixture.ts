@@ -1,11 +1,11 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
 import type { RDSClient } from '@aws-sdk/client-rds';
-import { createCaptureDispatcher } from '../../../src/aws/sets/deployed-captures.ts';
-import { createRdsSource, createRdsTracker } from '../../../src/aws/snapshots/captures.ts';
-import { ComponentName, type NodeName } from '../../../src/core/names.ts';
-import { AFTER_TAG, TAG } from '../../../src/core/snapshots/snapshots.ts';
-import type { Vault } from '../../../src/core/vault.ts';
-import type { Protocol } from '../../../src/protocols/protocol.ts';
+import { createCaptureDispatcher } from '#aws/sets/deployed-captures.ts';
+import { createRdsSource, createRdsTracker } from '#aws/snapshots/captures.ts';
+import { ComponentName, type NodeName } from '#core/names.ts';
+import { AFTER_TAG, TAG } from '#core/snapshots/snapshots.ts';
+import type { Vault } from '#core/vault.ts';
+import type { Protocol } from '#protocols/protocol.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
 import { createFakeRds, type Fault, type LoggedCall } from '../../fakes/snapshots/rds.ts';
 import { becomeAvailableAfter, holdStatus, holdStatusThen, type Lifecycle } from '../../fakes/snapshots/state.ts';

@@ -1,16 +1,16 @@
 import { resolve } from 'node:path';
-import { parseConfig } from '../../../src/config/parse.ts';
-import { Slot } from '../../../src/core/names.ts';
-import type { Encryption } from '../../../src/core/ports.ts';
-import type { Vault } from '../../../src/core/vault.ts';
-import { createLocalCaptures, type LocalCapture } from '../../../src/features/backup/capture/captures.ts';
-import { createComponentCaptureFactory } from '../../../src/features/backup/node-captures.ts';
-import { type BackupState, createBackupRuntime } from '../../../src/features/backup/runtime/backup.ts';
-import type { LoadedConfig } from '../../../src/features/shared/config.ts';
-import { buildBackupRunInput, type PreparedNode, prepareSetNode } from '../../../src/features/shared/nodes.ts';
-import { createLeaseHolderId, isHolderProcessCertainlyDead } from '../../../src/local/holder.ts';
-import type { Protocol } from '../../../src/protocols/protocol.ts';
-import { getProtocol } from '../../../src/protocols/registry.ts';
+import { parseConfig } from '#config/parse.ts';
+import { Slot } from '#core/names.ts';
+import type { Encryption } from '#core/ports.ts';
+import type { Vault } from '#core/vault.ts';
+import { createLocalCaptures, type LocalCapture } from '#features/backup/capture/captures.ts';
+import { createComponentCaptureFactory } from '#features/backup/node-captures.ts';
+import { type BackupState, createBackupRuntime } from '#features/backup/runtime/backup.ts';
+import type { LoadedConfig } from '#features/shared/config.ts';
+import { buildBackupRunInput, type PreparedNode, prepareSetNode } from '#features/shared/nodes.ts';
+import { createLeaseHolderId, isHolderProcessCertainlyDead } from '#local/holder.ts';
+import type { Protocol } from '#protocols/protocol.ts';
+import { getProtocol } from '#protocols/registry.ts';
 import { loadBuiltWorkflow } from '../workflows.ts';
 import type { Keys } from './toy-sets.ts';
 

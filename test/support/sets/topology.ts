@@ -1,5 +1,5 @@
 import type pg from 'pg';
-import type { ThrowawayPostgres } from '../../../src/io/postgres/servers/server.ts';
+import type { ThrowawayPostgres } from '#io/postgres/servers/server.ts';
 import { startTestPostgres } from '../postgres/test-server.ts';
 import { connectPostgres } from './demo-network.ts';
 

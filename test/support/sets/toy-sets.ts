@@ -1,20 +1,20 @@
 import { generateKeyPairSync, sign } from 'node:crypto';
-import { run as claimSlot } from '../../../lambdas/claim-slot/run.ts';
-import { run as finishCapture } from '../../../lambdas/finish-capture/run.ts';
-import { run as planWaves } from '../../../lambdas/plan-waves/run.ts';
-import { run as pollCapture } from '../../../lambdas/poll-capture/run.ts';
-import { run as sealManifest } from '../../../lambdas/seal-manifest/run.ts';
-import { run as startCapture } from '../../../lambdas/start-capture/run.ts';
-import { ComponentName, Fence, Instant, type Sha256 } from '../../../src/core/names.ts';
-import type { CaptureOrder, Captures, Signer } from '../../../src/core/ports.ts';
-import type { Invariant, Reading } from '../../../src/core/sets/positions.ts';
-import { Captured, CaptureFailed } from '../../../src/core/sets/receipts.ts';
-import { normalizeRunRequest, Run } from '../../../src/core/sets/run.ts';
-import type { Vault } from '../../../src/core/vault.ts';
-import { sha256 } from '../../../src/io/crypto/digest.ts';
-import { computeKeyFingerprint } from '../../../src/io/crypto/signatures.ts';
-import type { Protocol } from '../../../src/protocols/protocol.ts';
-import { storeAbsentIdentitiesMarker } from '../../../src/vault/sets/absent-identities.ts';
+import { ComponentName, Fence, Instant, type Sha256 } from '#core/names.ts';
+import type { CaptureOrder, Captures, Signer } from '#core/ports.ts';
+import type { Invariant, Reading } from '#core/sets/positions.ts';
+import { Captured, CaptureFailed } from '#core/sets/receipts.ts';
+import { normalizeRunRequest, Run } from '#core/sets/run.ts';
+import type { Vault } from '#core/vault.ts';
+import { sha256 } from '#io/crypto/digest.ts';
+import { computeKeyFingerprint } from '#io/crypto/signatures.ts';
+import { run as claimSlot } from '#lambdas/claim-slot/run.ts';
+import { run as finishCapture } from '#lambdas/finish-capture/run.ts';
+import { run as planWaves } from '#lambdas/plan-waves/run.ts';
+import { run as pollCapture } from '#lambdas/poll-capture/run.ts';
+import { run as sealManifest } from '#lambdas/seal-manifest/run.ts';
+import { run as startCapture } from '#lambdas/start-capture/run.ts';
+import type { Protocol } from '#protocols/protocol.ts';
+import { storeAbsentIdentitiesMarker } from '#vault/sets/absent-identities.ts';
 
 const invariant: Invariant = {
   id: 'app-behind-ledger',

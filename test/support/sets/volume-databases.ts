@@ -1,4 +1,4 @@
-import type { ThrowawayPostgres } from '../../../src/io/postgres/servers/server.ts';
+import type { ThrowawayPostgres } from '#io/postgres/servers/server.ts';
 import { startTestPostgres } from '../postgres/test-server.ts';
 import { connectPostgres } from './demo-network.ts';
 

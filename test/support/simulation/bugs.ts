@@ -1,20 +1,20 @@
-import { judgeKey } from '../../../src/core/checks/confirmations.ts';
-import { addResults } from '../../../src/core/evidence/add-results.ts';
-import { toRestoreResults } from '../../../src/core/evidence/drill-results.ts';
-import { chooseBackupNeed, isExtraBackup } from '../../../src/core/sets/extra-backup.ts';
-import { findStandstill } from '../../../src/core/sets/ledger-time.ts';
-import { isInFuture } from '../../../src/core/time/future.ts';
-import { pingIfAllIsWell } from '../../../src/features/serve/alarms/monitor.ts';
-import { hasBackupForDueSlot } from '../../../src/features/serve/slots/due-slot.ts';
-import { createSnapshotExistenceVerifier } from '../../../src/features/verify/snapshots.ts';
-import { withTimeLimit } from '../../../src/io/async/time-limit.ts';
-import { getLossSeconds } from '../../../src/vault/checks/inspect.ts';
-import { addWaits } from '../../../src/vault/checks/waits.ts';
-import { verifySize } from '../../../src/vault/files/verify-files.ts';
-import { compareLog } from '../../../src/vault/members/compare-logs.ts';
-import { detectSignedManifestOnlyAtMember } from '../../../src/vault/members/newer-copy.ts';
-import { readHolders } from '../../../src/vault/sets/holds.ts';
-import { acceptOpenRollbacks, recordRollbacks } from '../../../src/vault/sets/rollbacks.ts';
+import { judgeKey } from '#core/checks/confirmations.ts';
+import { addResults } from '#core/evidence/add-results.ts';
+import { toRestoreResults } from '#core/evidence/drill-results.ts';
+import { chooseBackupNeed, isExtraBackup } from '#core/sets/extra-backup.ts';
+import { findStandstill } from '#core/sets/ledger-time.ts';
+import { isInFuture } from '#core/time/future.ts';
+import { pingIfAllIsWell } from '#features/serve/alarms/monitor.ts';
+import { hasBackupForDueSlot } from '#features/serve/slots/due-slot.ts';
+import { createSnapshotExistenceVerifier } from '#features/verify/snapshots.ts';
+import { withTimeLimit } from '#io/async/time-limit.ts';
+import { getLossSeconds } from '#vault/checks/inspect.ts';
+import { addWaits } from '#vault/checks/waits.ts';
+import { verifySize } from '#vault/files/verify-files.ts';
+import { compareLog } from '#vault/members/compare-logs.ts';
+import { detectSignedManifestOnlyAtMember } from '#vault/members/newer-copy.ts';
+import { readHolders } from '#vault/sets/holds.ts';
+import { acceptOpenRollbacks, recordRollbacks } from '#vault/sets/rollbacks.ts';
 import { replaceFunction } from './replace-function.ts';
 
 /** Bugs that the simulation must catch. Each function injects one, and returns a function that removes it. */

@@ -1,7 +1,7 @@
-import type { Assessment } from '../../../src/core/checks/findings.ts';
-import { LedgerholdError } from '../../../src/core/errors.ts';
-import { assessNetwork } from '../../../src/features/checks/assess.ts';
-import { type Context, createContext } from '../../../src/features/shared/context.ts';
+import type { Assessment } from '#core/checks/findings.ts';
+import { LedgerholdError } from '#core/errors.ts';
+import { assessNetwork } from '#features/checks/assess.ts';
+import { type Context, createContext } from '#features/shared/context.ts';
 import { loadConfig } from './config.ts';
 import { switchToProcess } from './ports.ts';
 import { KILLED, Process } from './process.ts';

@@ -1,6 +1,6 @@
-import { parseConfig } from '../../../src/config/parse.ts';
-import type { LoadedConfig } from '../../../src/features/shared/config.ts';
-import { memoize } from '../../../src/io/async/memoize.ts';
+import { parseConfig } from '#config/parse.ts';
+import type { LoadedConfig } from '#features/shared/config.ts';
+import { memoize } from '#io/async/memoize.ts';
 import { CHAIN, HOUR, SEQUENCER, type Setup, VALIDATOR } from './simulation.ts';
 
 export const NETWORK = 'acme';

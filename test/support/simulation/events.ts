@@ -1,4 +1,4 @@
-import { markMemberAsLeft } from '../../../src/features/members/update.ts';
+import { markMemberAsLeft } from '#features/members/update.ts';
 import { INTERVAL } from './config.ts';
 import { backUp, catchUp, registerMember, restoreNode, runCheckedCommand, tryKey } from './operator.ts';
 import { CHAIN, DAY, HOUR, MINUTE, type Simulation } from './simulation.ts';

@@ -1,6 +1,6 @@
 import type { RDSClient } from '@aws-sdk/client-rds';
-import { retryThrottled } from '../../../src/aws/snapshots/client.ts';
-import type { Clock } from '../../../src/core/ports.ts';
+import { retryThrottled } from '#aws/snapshots/client.ts';
+import type { Clock } from '#core/ports.ts';
 import { createFakeRds } from '../../fakes/snapshots/rds.ts';
 import { holdStatus, holdStatusThen } from '../../fakes/snapshots/state.ts';
 import { type Params, Refusal } from '../../fakes/snapshots/wire.ts';

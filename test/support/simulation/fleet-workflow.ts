@@ -1,8 +1,8 @@
 /** Follows a workflow's definition without the local engine's copies and timeouts, which would double the time of a run. */
 
-import type { AslState, Processor } from '../../../src/core/aws/allowed-asl.ts';
-import { getStepName } from '../../../src/features/backup/runtime/execution.ts';
-import { mapConcurrent } from '../../../src/io/async/map-concurrent.ts';
+import type { AslState, Processor } from '#core/aws/allowed-asl.ts';
+import { getStepName } from '#features/backup/runtime/execution.ts';
+import { mapConcurrent } from '#io/async/map-concurrent.ts';
 
 interface Execution {
   readonly id: string;

@@ -1,5 +1,5 @@
-import { announceMaintenance, endMaintenance } from '../../../src/features/backup/maintenance.ts';
-import { DatabaseUnavailable, WrongPassword } from '../../../src/io/postgres/errors.ts';
+import { announceMaintenance, endMaintenance } from '#features/backup/maintenance.ts';
+import { DatabaseUnavailable, WrongPassword } from '#io/postgres/errors.ts';
 import { runCommand } from './commands.ts';
 import { INTERVAL } from './config.ts';
 import { ALARM_TIME, GuaranteeOracle } from './guarantee-oracle.ts';

@@ -1,4 +1,4 @@
-import type { Recovery } from '../../../src/core/checks/findings.ts';
+import type { Recovery } from '#core/checks/findings.ts';
 import { INTERVAL, TEST_INTERVAL } from './config.ts';
 import { type Backup, CHAIN, DAY, type Simulation } from './simulation.ts';
 

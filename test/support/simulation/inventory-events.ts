@@ -1,4 +1,4 @@
-import { holdBackup, releaseHolds } from '../../../src/features/prune/hold.ts';
+import { holdBackup, releaseHolds } from '#features/prune/hold.ts';
 import { AUDIT_BOUND, type InventorySimulation, LOCK_DAYS, type Made, WEEK } from './inventory.ts';
 import {
   backUp,

@@ -1,15 +1,15 @@
 /** The scheduler and the operator of `InventorySimulation`. */
 
-import { LedgerholdError } from '../../../src/core/errors.ts';
-import { createSchedule } from '../../../src/core/time/schedule.ts';
-import { backUpNode } from '../../../src/features/backup/back-up-node.ts';
-import { pruneBackups } from '../../../src/features/prune/prune.ts';
-import { acceptVaultLoss } from '../../../src/features/restore/apply/accept-loss.ts';
-import { catchUpVault } from '../../../src/features/restore/apply/catch-up.ts';
-import { runDrill } from '../../../src/features/restore/drill/run-drill.ts';
-import { serveOnce, serveUntilAborted } from '../../../src/features/serve/serve.ts';
-import type { Context } from '../../../src/features/shared/context.ts';
-import { verifyBackups } from '../../../src/features/verify/verify-backups.ts';
+import { LedgerholdError } from '#core/errors.ts';
+import { createSchedule } from '#core/time/schedule.ts';
+import { backUpNode } from '#features/backup/back-up-node.ts';
+import { pruneBackups } from '#features/prune/prune.ts';
+import { acceptVaultLoss } from '#features/restore/apply/accept-loss.ts';
+import { catchUpVault } from '#features/restore/apply/catch-up.ts';
+import { runDrill } from '#features/restore/drill/run-drill.ts';
+import { serveOnce, serveUntilAborted } from '#features/serve/serve.ts';
+import type { Context } from '#features/shared/context.ts';
+import { verifyBackups } from '#features/verify/verify-backups.ts';
 import { createSimulatedContext, describeFailure, hasSucceeded, runCommand } from './commands.ts';
 import { AUDIT_BOUND, type InventorySimulation, WEEK } from './inventory.ts';
 import { watchDeletions } from './inventory-deletions.ts';

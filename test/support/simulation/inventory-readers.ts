@@ -1,12 +1,12 @@
 /** Asks each reader, and compares its answer with the truth. A reader may always say "not checked" in trouble. */
 
-import type { Report } from '../../../src/core/reports/report.ts';
-import { holdBackup, releaseHolds } from '../../../src/features/prune/hold.ts';
-import { pruneBackups } from '../../../src/features/prune/prune.ts';
-import { buildReport } from '../../../src/features/reports/report.ts';
-import { type Context, createContext } from '../../../src/features/shared/context.ts';
-import { readLedgerHistory } from '../../../src/features/status/history/ledger.ts';
-import { isDataGone, type ListedSet, listVaultSets } from '../../../src/features/status/sets/list.ts';
+import type { Report } from '#core/reports/report.ts';
+import { holdBackup, releaseHolds } from '#features/prune/hold.ts';
+import { pruneBackups } from '#features/prune/prune.ts';
+import { buildReport } from '#features/reports/report.ts';
+import { type Context, createContext } from '#features/shared/context.ts';
+import { readLedgerHistory } from '#features/status/history/ledger.ts';
+import { isDataGone, type ListedSet, listVaultSets } from '#features/status/sets/list.ts';
 import { describeFailure, hasSucceeded, runCommand } from './commands.ts';
 import { type InventorySimulation, LOCK_DAYS, type Made } from './inventory.ts';
 import { assertMayExpire, listCountWants, listGood, listHaving, listHistoryWants } from './inventory-wants.ts';

@@ -1,4 +1,4 @@
-import { importDumps } from '../../../src/features/backup/import/import-dumps.ts';
+import { importDumps } from '#features/backup/import/import-dumps.ts';
 import { AUDIT_BOUND, InventorySimulation, type Variant } from './inventory.ts';
 import { INVENTORY_EVENTS, type InventoryEvent, RENAME, SHORTENING } from './inventory-events.ts';
 import { followRemedies, pass, passWeeks, QUIET, run, serve } from './inventory-operator.ts';

@@ -1,5 +1,5 @@
-import type { StoredLock } from '../../../src/core/vault.ts';
-import type { LoadedConfig } from '../../../src/features/shared/config.ts';
+import type { StoredLock } from '#core/vault.ts';
+import type { LoadedConfig } from '#features/shared/config.ts';
 import { NETWORK, parseSimulatedConfig } from './config.ts';
 import { DAY, HOUR, Simulation, toKey, VALIDATOR } from './simulation.ts';
 import { Store } from './store.ts';

@@ -4,8 +4,8 @@
  */
 
 import { renameSync, rmSync, writeFileSync } from 'node:fs';
-import { createCalendar } from '../../../src/core/time/calendar.ts';
-import { DAY_MS } from '../../../src/core/time/day.ts';
+import { createCalendar } from '#core/time/calendar.ts';
+import { DAY_MS } from '#core/time/day.ts';
 import type { RetentionSite } from '../retention/site.ts';
 
 interface Policy {

@@ -1,8 +1,8 @@
-import type { Assessment, Recovery } from '../../../src/core/checks/findings.ts';
-import { readValidHistory } from '../../../src/features/restore/ledgers/chain/valid-history.ts';
-import { surveyNode } from '../../../src/features/restore/plan/node/survey.ts';
-import type { Context } from '../../../src/features/shared/context.ts';
-import { getChainFileKey, getTombstoneKey } from '../../../src/vault/layout/layout.ts';
+import type { Assessment, Recovery } from '#core/checks/findings.ts';
+import { readValidHistory } from '#features/restore/ledgers/chain/valid-history.ts';
+import { surveyNode } from '#features/restore/plan/node/survey.ts';
+import type { Context } from '#features/shared/context.ts';
+import { getChainFileKey, getTombstoneKey } from '#vault/layout/layout.ts';
 import { chooseOnlySet } from '../sets/choose-set.ts';
 import { describeFailure, hasSucceeded, runCommand } from './commands.ts';
 import { INTERVAL } from './config.ts';

@@ -1,21 +1,17 @@
-import type { Reading } from '../../../src/core/sets/positions.ts';
-import { startDrillServer } from '../../../src/features/restore/drill/servers.ts';
-import { parseReadingOrThrow } from '../../../src/features/restore/shared/reading.ts';
+import type { Reading } from '#core/sets/positions.ts';
+import { startDrillServer } from '#features/restore/drill/servers.ts';
+import { parseReadingOrThrow } from '#features/restore/shared/reading.ts';
 import {
   createAgeDecryption,
   createAgeEncryption,
   generateAgeIdentity,
   listAgeRecipients,
   WrongIdentity,
-} from '../../../src/io/crypto/age.ts';
-import { createRestoreRejectedError } from '../../../src/io/postgres/failures.ts';
-import { readTextFile } from '../../../src/io/system/text-file.ts';
-import {
-  isOtherProcessTesting,
-  removeAbandonedTestFolders,
-  withTestFolder,
-} from '../../../src/local/disk/test-folder.ts';
-import { pause } from '../../../src/local/timers.ts';
+} from '#io/crypto/age.ts';
+import { createRestoreRejectedError } from '#io/postgres/failures.ts';
+import { readTextFile } from '#io/system/text-file.ts';
+import { isOtherProcessTesting, removeAbandonedTestFolders, withTestFolder } from '#local/disk/test-folder.ts';
+import { pause } from '#local/timers.ts';
 import { collect } from '../bytes.ts';
 import { replaceFunction } from './replace-function.ts';
 import { toKey } from './simulation.ts';

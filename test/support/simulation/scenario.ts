@@ -1,6 +1,6 @@
-import type { Assessment } from '../../../src/core/checks/findings.ts';
-import { LedgerholdError } from '../../../src/core/errors.ts';
-import { serveOnce } from '../../../src/features/serve/serve.ts';
+import type { Assessment } from '#core/checks/findings.ts';
+import { LedgerholdError } from '#core/errors.ts';
+import { serveOnce } from '#features/serve/serve.ts';
 import { readStatus } from './commands.ts';
 import { INTERVAL } from './config.ts';
 import { addMember, chooseKillPoint, EVENTS } from './events.ts';

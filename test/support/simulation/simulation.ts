@@ -1,6 +1,6 @@
-import type { ManagedVolumeSnapshot } from '../../../src/core/sets/volumes.ts';
-import type { LoadedConfig } from '../../../src/features/shared/config.ts';
-import { sha256 } from '../../../src/io/crypto/digest.ts';
+import type { ManagedVolumeSnapshot } from '#core/sets/volumes.ts';
+import type { LoadedConfig } from '#features/shared/config.ts';
+import { sha256 } from '#io/crypto/digest.ts';
 import { createSeededRandom, type SeededRandom } from '../seeded-random.ts';
 import type { Process } from './process.ts';
 import { type Entry, Store } from './store.ts';

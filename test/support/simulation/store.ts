@@ -1,7 +1,7 @@
-import { KeyTaken, NoSuchKey, type Vault, type VaultJanitor, VaultUnavailable } from '../../../src/core/vault.ts';
-import { sha256 } from '../../../src/io/crypto/digest.ts';
-import { clampToHalfOpenRange } from '../../../src/vault/access/get-small.ts';
-import { assertValidKey } from '../../../src/vault/layout/keys.ts';
+import { KeyTaken, NoSuchKey, type Vault, type VaultJanitor, VaultUnavailable } from '#core/vault.ts';
+import { sha256 } from '#io/crypto/digest.ts';
+import { clampToHalfOpenRange } from '#vault/access/get-small.ts';
+import { assertValidKey } from '#vault/layout/keys.ts';
 import { collect } from '../bytes.ts';
 
 export interface Entry {

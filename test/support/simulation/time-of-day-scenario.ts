@@ -1,5 +1,5 @@
-import { createCalendar } from '../../../src/core/time/calendar.ts';
-import { createSchedule, DAY_SECONDS } from '../../../src/core/time/schedule.ts';
+import { createCalendar } from '#core/time/calendar.ts';
+import { createSchedule, DAY_SECONDS } from '#core/time/schedule.ts';
 import { parseSimulatedConfig } from './config.ts';
 import { type Failure, toFailure } from './scenario.ts';
 import { DAY, MINUTE } from './simulation.ts';

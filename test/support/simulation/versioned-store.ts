@@ -1,6 +1,6 @@
 import { Readable } from 'node:stream';
-import type { KeyHistory, ObjectVersion, StoredLock, VaultVersions } from '../../../src/core/vault.ts';
-import { clampToHalfOpenRange } from '../../../src/vault/access/get-small.ts';
+import type { KeyHistory, ObjectVersion, StoredLock, VaultVersions } from '#core/vault.ts';
+import { clampToHalfOpenRange } from '#vault/access/get-small.ts';
 import { type Entry, Store } from './store.ts';
 
 /** Without an entry, it is a delete marker. */

@@ -1,30 +1,25 @@
-import { ScheduledNode } from '../../../lambdas/start-missing-backups/contract.ts';
-import { run as startMissingBackups } from '../../../lambdas/start-missing-backups/run.ts';
-import { run as runWatchdog } from '../../../lambdas/watchdog/run.ts';
-import { getIntervalSeconds } from '../../../src/config/sets/every.ts';
-import { ALARMS, awsAlarms, getCloudWatchAlarmRule, RPO_FACTOR } from '../../../src/core/alarms/alarms.ts';
-import type { HealthFinding } from '../../../src/core/checks/findings.ts';
-import { WatchedNode } from '../../../src/core/checks/watched-node.ts';
-import { runBestEffort } from '../../../src/core/errors.ts';
-import { NetworkName } from '../../../src/core/names.ts';
-import type { Journal } from '../../../src/core/ports.ts';
-import { Run } from '../../../src/core/sets/run.ts';
-import { createCalendar } from '../../../src/core/time/calendar.ts';
-import { getSecondOfDay, toSlot } from '../../../src/core/time/schedule.ts';
-import { createLocalCaptures } from '../../../src/features/backup/capture/captures.ts';
-import { createComponentCaptureFactory } from '../../../src/features/backup/node-captures.ts';
-import { readWorkflowDefinition } from '../../../src/features/backup/run-backup.ts';
-import { createBackupRuntime } from '../../../src/features/backup/runtime/backup.ts';
-import {
-  type LoadedConfig,
-  openEncryption,
-  openSigner,
-  requireNamedOrOnlyNode,
-} from '../../../src/features/shared/config.ts';
-import { buildBackupRunInput, prepareSetNode } from '../../../src/features/shared/nodes.ts';
-import { getProtocol } from '../../../src/protocols/registry.ts';
-import { recordAudit } from '../../../src/vault/audit/schedule.ts';
-import { resolveTrustedKeys } from '../../../src/vault/logs/trust.ts';
+import { getIntervalSeconds } from '#config/sets/every.ts';
+import { ALARMS, awsAlarms, getCloudWatchAlarmRule, RPO_FACTOR } from '#core/alarms/alarms.ts';
+import type { HealthFinding } from '#core/checks/findings.ts';
+import { WatchedNode } from '#core/checks/watched-node.ts';
+import { runBestEffort } from '#core/errors.ts';
+import { NetworkName } from '#core/names.ts';
+import type { Journal } from '#core/ports.ts';
+import { Run } from '#core/sets/run.ts';
+import { createCalendar } from '#core/time/calendar.ts';
+import { getSecondOfDay, toSlot } from '#core/time/schedule.ts';
+import { createLocalCaptures } from '#features/backup/capture/captures.ts';
+import { createComponentCaptureFactory } from '#features/backup/node-captures.ts';
+import { readWorkflowDefinition } from '#features/backup/run-backup.ts';
+import { createBackupRuntime } from '#features/backup/runtime/backup.ts';
+import { type LoadedConfig, openEncryption, openSigner, requireNamedOrOnlyNode } from '#features/shared/config.ts';
+import { buildBackupRunInput, prepareSetNode } from '#features/shared/nodes.ts';
+import { ScheduledNode } from '#lambdas/start-missing-backups/contract.ts';
+import { run as startMissingBackups } from '#lambdas/start-missing-backups/run.ts';
+import { run as runWatchdog } from '#lambdas/watchdog/run.ts';
+import { getProtocol } from '#protocols/registry.ts';
+import { recordAudit } from '#vault/audit/schedule.ts';
+import { resolveTrustedKeys } from '#vault/logs/trust.ts';
 import { createSimulatedContext } from './commands.ts';
 import { INTERVAL, NETWORK } from './config.ts';
 import { HOUR, MINUTE, VALIDATOR } from './simulation.ts';

@@ -1,4 +1,4 @@
-import type { HealthFinding } from '../../../src/core/checks/findings.ts';
+import type { HealthFinding } from '#core/checks/findings.ts';
 import { followRemedies } from './operator.ts';
 import { type Failure, toFailure } from './scenario.ts';
 import { DAY, MINUTE } from './simulation.ts';

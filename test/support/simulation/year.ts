@@ -1,6 +1,6 @@
-import type { AlarmLevel } from '../../../src/core/alarms/alarms.ts';
-import type { HealthFinding } from '../../../src/core/checks/findings.ts';
-import { serveOnce, serveUntilAborted } from '../../../src/features/serve/serve.ts';
+import type { AlarmLevel } from '#core/alarms/alarms.ts';
+import type { HealthFinding } from '#core/checks/findings.ts';
+import { serveOnce, serveUntilAborted } from '#features/serve/serve.ts';
 import { createSimulatedContext, readStatus } from './commands.ts';
 import { buildNode, NETWORK, parseSimulatedConfig } from './config.ts';
 import { switchToProcess } from './ports.ts';

@@ -1,20 +1,20 @@
-import { run as copySnapshots } from '../../../lambdas/copy-snapshots/run.ts';
-import { run as copyVault } from '../../../lambdas/copy-vault/run.ts';
-import { run as finishCapture } from '../../../lambdas/finish-capture/run.ts';
-import { run as planWaves } from '../../../lambdas/plan-waves/run.ts';
-import { run as startCapture } from '../../../lambdas/start-capture/run.ts';
 import {
   buildCopyTags,
   type CopyOrder,
   type FoundSnapshot,
   type SnapshotCopier,
   SnapshotNotCopied,
-} from '../../../src/core/copies/copies.ts';
-import { NodeName } from '../../../src/core/names.ts';
-import type { SnapshotKind } from '../../../src/core/snapshots/snapshots.ts';
-import { getSnapshotCopyKey } from '../../../src/vault/layout/layout.ts';
-import { requireSetBySelector } from '../../../src/vault/logs/manifests.ts';
-import { expireSet } from '../../../src/vault/sets/expire.ts';
+} from '#core/copies/copies.ts';
+import { NodeName } from '#core/names.ts';
+import type { SnapshotKind } from '#core/snapshots/snapshots.ts';
+import { run as copySnapshots } from '#lambdas/copy-snapshots/run.ts';
+import { run as copyVault } from '#lambdas/copy-vault/run.ts';
+import { run as finishCapture } from '#lambdas/finish-capture/run.ts';
+import { run as planWaves } from '#lambdas/plan-waves/run.ts';
+import { run as startCapture } from '#lambdas/start-capture/run.ts';
+import { getSnapshotCopyKey } from '#vault/layout/layout.ts';
+import { requireSetBySelector } from '#vault/logs/manifests.ts';
+import { expireSet } from '#vault/sets/expire.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
 import { buildToyRun, createToySteps, generateKeys } from '../sets/toy-sets.ts';
 import { createSnapshotCaptures } from './sets.ts';

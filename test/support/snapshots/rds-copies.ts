@@ -1,18 +1,18 @@
 import type { RDSClient } from '@aws-sdk/client-rds';
-import { createRdsSource, createRdsTracker } from '../../../src/aws/snapshots/captures.ts';
-import { createSnapshotRestorer } from '../../../src/aws/snapshots/restores.ts';
-import type { RdsSource } from '../../../src/aws/snapshots/source.ts';
-import { Fence, NetworkName, NodeName, Sha256, Slot } from '../../../src/core/names.ts';
-import type { CaptureOrder } from '../../../src/core/ports.ts';
+import { createRdsSource, createRdsTracker } from '#aws/snapshots/captures.ts';
+import { createSnapshotRestorer } from '#aws/snapshots/restores.ts';
+import type { RdsSource } from '#aws/snapshots/source.ts';
+import { Fence, NetworkName, NodeName, Sha256, Slot } from '#core/names.ts';
+import type { CaptureOrder } from '#core/ports.ts';
 import {
   buildRestoreTags,
   type CopyStep,
   type FoundCopy,
   getNextRdsRestoreStep,
   type RdsTarget,
-} from '../../../src/core/restore/rds.ts';
-import type { Vault } from '../../../src/core/vault.ts';
-import { readSnapshotReference } from '../../../src/vault/sets/snapshot-reference.ts';
+} from '#core/restore/rds.ts';
+import type { Vault } from '#core/vault.ts';
+import { readSnapshotReference } from '#vault/sets/snapshot-reference.ts';
 
 /** A fake RDS with a clock that the test advances. */
 export interface RdsFixture {

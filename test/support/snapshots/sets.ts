@@ -1,11 +1,11 @@
-import { buildSnapshotId } from '../../../src/core/aws/deployed-names.ts';
-import { Instant, Sha256 } from '../../../src/core/names.ts';
-import type { CaptureOrder, Captures } from '../../../src/core/ports.ts';
-import { Captured } from '../../../src/core/sets/receipts.ts';
-import { buildSnapshotTags, SNAPSHOT_CONTENT, SnapshotReference } from '../../../src/core/snapshots/snapshots.ts';
-import type { Vault } from '../../../src/core/vault.ts';
-import { sha256 } from '../../../src/io/crypto/digest.ts';
-import { putDocumentIfAbsent } from '../../../src/vault/logs/documents.ts';
+import { buildSnapshotId } from '#core/aws/deployed-names.ts';
+import { Instant, Sha256 } from '#core/names.ts';
+import type { CaptureOrder, Captures } from '#core/ports.ts';
+import { Captured } from '#core/sets/receipts.ts';
+import { buildSnapshotTags, SNAPSHOT_CONTENT, SnapshotReference } from '#core/snapshots/snapshots.ts';
+import type { Vault } from '#core/vault.ts';
+import { sha256 } from '#io/crypto/digest.ts';
+import { putDocumentIfAbsent } from '#vault/logs/documents.ts';
 
 /** The reference to a snapshot that a capture of an instance or Aurora cluster leaves. */
 export function buildToySnapshotReference(

@@ -1,7 +1,7 @@
 import { expect, test } from '@jest/globals';
-import type { Vault } from '../../../src/core/vault.ts';
-import { viewVaultAsOf } from '../../../src/vault/access/as-of.ts';
-import { listKeys } from '../../../src/vault/access/listing.ts';
+import type { Vault } from '#core/vault.ts';
+import { viewVaultAsOf } from '#vault/access/as-of.ts';
+import { listKeys } from '#vault/access/listing.ts';
 import { VersionedVault } from '../../fakes/versioned-vault.ts';
 
 const readText = async (vault: Vault, key: string) => Buffer.from((await vault.get(key)) ?? 'absent').toString();

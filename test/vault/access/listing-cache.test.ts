@@ -1,5 +1,5 @@
 import { expect, test } from '@jest/globals';
-import { createListingCache } from '../../../src/vault/access/listing-cache.ts';
+import { createListingCache } from '#vault/access/listing-cache.ts';
 import { CountingVault } from '../../fakes/counting-vault.ts';
 
 test.each([1, 3, 5, 9])('cached listings are complete after a first page of %i keys', async (expected) => {

@@ -1,7 +1,7 @@
 import { setImmediate } from 'node:timers/promises';
 import { expect, test } from '@jest/globals';
-import { forwardVault } from '../../../src/vault/access/forward.ts';
-import { withRequestLimit } from '../../../src/vault/access/request-limit.ts';
+import { forwardVault } from '#vault/access/forward.ts';
+import { withRequestLimit } from '#vault/access/request-limit.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
 
 function readFromServer(maxConnections: number): Promise<unknown[]> {

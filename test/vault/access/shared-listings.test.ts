@@ -1,9 +1,9 @@
 import { expect, test } from '@jest/globals';
-import type { Vault } from '../../../src/core/vault.ts';
-import { forwardVault } from '../../../src/vault/access/forward.ts';
-import { withSharedManifestListings } from '../../../src/vault/access/shared-listings.ts';
-import { getManifestKey } from '../../../src/vault/layout/layout.ts';
-import { listManifestSeqs } from '../../../src/vault/logs/manifests.ts';
+import type { Vault } from '#core/vault.ts';
+import { forwardVault } from '#vault/access/forward.ts';
+import { withSharedManifestListings } from '#vault/access/shared-listings.ts';
+import { getManifestKey } from '#vault/layout/layout.ts';
+import { listManifestSeqs } from '#vault/logs/manifests.ts';
 import { CountingVault } from '../../fakes/counting-vault.ts';
 
 const SEQS = Array.from({ length: 2500 }, (_, n) => n + 1);

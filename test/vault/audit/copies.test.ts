@@ -1,18 +1,18 @@
 /** Which facts make a vanished backup a loss. */
 
 import { beforeEach, describe, expect, test } from '@jest/globals';
-import type { VaultRole } from '../../../src/core/evidence/record.ts';
-import { sha256 } from '../../../src/io/crypto/digest.ts';
-import { listKeys } from '../../../src/vault/access/listing.ts';
-import { acceptLosses, findLostKnownBackups } from '../../../src/vault/audit/losses.ts';
-import { listExistingNodes } from '../../../src/vault/audit/nodes.ts';
-import { appendAuditRecord, readAuditRecord } from '../../../src/vault/audit/records.ts';
-import type { AuditPorts } from '../../../src/vault/audit/request.ts';
-import { type RecordedAuditOptions, recordAudit } from '../../../src/vault/audit/schedule.ts';
-import { copyMissingVaultObjects } from '../../../src/vault/copies/copy-vault.ts';
-import { getManifestKey } from '../../../src/vault/layout/layout.ts';
-import { acceptLoss } from '../../../src/vault/sets/accepted-losses.ts';
-import { placeUserHold, releaseBackup } from '../../../src/vault/sets/user-holds.ts';
+import type { VaultRole } from '#core/evidence/record.ts';
+import { sha256 } from '#io/crypto/digest.ts';
+import { listKeys } from '#vault/access/listing.ts';
+import { acceptLosses, findLostKnownBackups } from '#vault/audit/losses.ts';
+import { listExistingNodes } from '#vault/audit/nodes.ts';
+import { appendAuditRecord, readAuditRecord } from '#vault/audit/records.ts';
+import type { AuditPorts } from '#vault/audit/request.ts';
+import { type RecordedAuditOptions, recordAudit } from '#vault/audit/schedule.ts';
+import { copyMissingVaultObjects } from '#vault/copies/copy-vault.ts';
+import { getManifestKey } from '#vault/layout/layout.ts';
+import { acceptLoss } from '#vault/sets/accepted-losses.ts';
+import { placeUserHold, releaseBackup } from '#vault/sets/user-holds.ts';
 import { CountingVault } from '../../fakes/counting-vault.ts';
 import { NETWORK } from '../../support/growth/long-histories.ts';
 import {

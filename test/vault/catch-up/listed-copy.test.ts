@@ -1,6 +1,6 @@
 import { expect, test } from '@jest/globals';
-import { viewListedVault } from '../../../src/vault/catch-up/listed-copy.ts';
-import { readHistories } from '../../../src/vault/catch-up/versions.ts';
+import { viewListedVault } from '#vault/catch-up/listed-copy.ts';
+import { readHistories } from '#vault/catch-up/versions.ts';
 import { VersionedVault } from '../../fakes/versioned-vault.ts';
 
 test('a listing from the versions has the current objects, and no deleted one', async () => {

@@ -1,8 +1,8 @@
 import { beforeAll, expect, test } from '@jest/globals';
-import { type BlockFile, HistoryDamaged } from '../../../src/core/chain/chain.ts';
-import { toSlot } from '../../../src/core/time/schedule.ts';
-import { readSoundHistory, readValidHistory } from '../../../src/features/restore/ledgers/chain/valid-history.ts';
-import { putChainSummary } from '../../../src/vault/chain/state.ts';
+import { type BlockFile, HistoryDamaged } from '#core/chain/chain.ts';
+import { toSlot } from '#core/time/schedule.ts';
+import { readSoundHistory, readValidHistory } from '#features/restore/ledgers/chain/valid-history.ts';
+import { putChainSummary } from '#vault/chain/state.ts';
 import { CountingVault } from '../../fakes/counting-vault.ts';
 import { buildToyChain, type ToyChain } from '../../support/chain/toy-chain.ts';
 import { createHistoryRunner, CHAIN_NODE as node } from '../../support/chain/toy-history.ts';

@@ -1,14 +1,14 @@
 import { expect, test } from '@jest/globals';
-import { NetworkName, NodeName } from '../../../src/core/names.ts';
+import { NetworkName, NodeName } from '#core/names.ts';
 import {
   appendIdentityRecord,
   describeNewerDamage,
   listCurrentRecords,
   NODE_IDS,
   readIdentityLog,
-} from '../../../src/vault/chain/identity.ts';
-import { resolveTrustedKeys } from '../../../src/vault/logs/trust.ts';
-import { verifyLedgerRecords } from '../../../src/vault/verify/verify-records.ts';
+} from '#vault/chain/identity.ts';
+import { resolveTrustedKeys } from '#vault/logs/trust.ts';
+import { verifyLedgerRecords } from '#vault/verify/verify-records.ts';
 import { CountingVault } from '../../fakes/counting-vault.ts';
 import { generateKeys } from '../../support/sets/toy-sets.ts';
 

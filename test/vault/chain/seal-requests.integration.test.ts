@@ -1,9 +1,9 @@
 import { expect, test } from '@jest/globals';
-import { ChainRun } from '../../../src/core/chain/chain.ts';
-import { createChainRuntime } from '../../../src/features/backup/runtime/chain.ts';
-import { createKeccak256 } from '../../../src/protocols/ethereum/blocks/keccak.ts';
-import { type Consensus, parseConsensus } from '../../../src/protocols/ethereum/seals/consensus.ts';
-import { createSealRules } from '../../../src/protocols/ethereum/seals/seal-check.ts';
+import { ChainRun } from '#core/chain/chain.ts';
+import { createChainRuntime } from '#features/backup/runtime/chain.ts';
+import { createKeccak256 } from '#protocols/ethereum/blocks/keccak.ts';
+import { type Consensus, parseConsensus } from '#protocols/ethereum/seals/consensus.ts';
+import { createSealRules } from '#protocols/ethereum/seals/seal-check.ts';
 import { CountingVault } from '../../fakes/counting-vault.ts';
 import { buildToyChain } from '../../support/chain/toy-chain.ts';
 import { buildBranch, createToySource, extendChain, ToyNode } from '../../support/chain/toy-network.ts';

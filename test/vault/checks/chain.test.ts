@@ -1,10 +1,10 @@
 import { expect, test } from '@jest/globals';
-import { NO_EVIDENCE } from '../../../src/core/evidence/record.ts';
-import { readValidHistory } from '../../../src/features/restore/ledgers/chain/valid-history.ts';
-import { getProtocol } from '../../../src/protocols/registry.ts';
-import { readChainState } from '../../../src/vault/chain/state.ts';
-import { readChainBackups } from '../../../src/vault/checks/chain.ts';
-import { resolveTrustedKeys } from '../../../src/vault/logs/trust.ts';
+import { NO_EVIDENCE } from '#core/evidence/record.ts';
+import { readValidHistory } from '#features/restore/ledgers/chain/valid-history.ts';
+import { getProtocol } from '#protocols/registry.ts';
+import { readChainState } from '#vault/chain/state.ts';
+import { readChainBackups } from '#vault/checks/chain.ts';
+import { resolveTrustedKeys } from '#vault/logs/trust.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
 import { buildToyChain } from '../../support/chain/toy-chain.ts';
 import { buildBranch } from '../../support/chain/toy-network.ts';

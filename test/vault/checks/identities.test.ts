@@ -1,14 +1,14 @@
 import { expect, test } from '@jest/globals';
-import { NO_EVIDENCE } from '../../../src/core/evidence/record.ts';
-import { ComponentName } from '../../../src/core/names.ts';
-import type { CaptureOrder } from '../../../src/core/ports.ts';
-import { buildKeyNotes } from '../../../src/core/rotation/node-keys.ts';
-import type { Reading } from '../../../src/core/sets/positions.ts';
-import type { Protocol } from '../../../src/protocols/protocol.ts';
-import { identitiesCheck } from '../../../src/vault/checks/identities.ts';
-import type { Inspector } from '../../../src/vault/checks/inspect.ts';
-import { resolveTrustedKeys } from '../../../src/vault/logs/trust.ts';
-import { findNewestManifest } from '../../../src/vault/sets/newest.ts';
+import { NO_EVIDENCE } from '#core/evidence/record.ts';
+import { ComponentName } from '#core/names.ts';
+import type { CaptureOrder } from '#core/ports.ts';
+import { buildKeyNotes } from '#core/rotation/node-keys.ts';
+import type { Reading } from '#core/sets/positions.ts';
+import type { Protocol } from '#protocols/protocol.ts';
+import { identitiesCheck } from '#vault/checks/identities.ts';
+import type { Inspector } from '#vault/checks/inspect.ts';
+import { resolveTrustedKeys } from '#vault/logs/trust.ts';
+import { findNewestManifest } from '#vault/sets/newest.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
 import { buildToyRun, createToySteps, generateKeys, toyProtocol, whole } from '../../support/sets/toy-sets.ts';
 

@@ -1,11 +1,11 @@
 import { expect, test } from '@jest/globals';
-import { ComponentName, NodeName } from '../../../src/core/names.ts';
-import { toSlot } from '../../../src/core/time/schedule.ts';
-import { getProtocol } from '../../../src/protocols/registry.ts';
-import { createInspector } from '../../../src/vault/checks/inspect.ts';
-import { restorableCheck } from '../../../src/vault/checks/node-checks.ts';
-import type { CheckedNode, VaultCheckPorts } from '../../../src/vault/checks/ports.ts';
-import { resolveTrustedKeys } from '../../../src/vault/logs/trust.ts';
+import { ComponentName, NodeName } from '#core/names.ts';
+import { toSlot } from '#core/time/schedule.ts';
+import { getProtocol } from '#protocols/registry.ts';
+import { createInspector } from '#vault/checks/inspect.ts';
+import { restorableCheck } from '#vault/checks/node-checks.ts';
+import type { CheckedNode, VaultCheckPorts } from '#vault/checks/ports.ts';
+import { resolveTrustedKeys } from '#vault/logs/trust.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
 import { buildReading, generateKeys, runToyBackup } from '../../support/sets/toy-sets.ts';
 

@@ -1,5 +1,5 @@
 import { expect, test } from '@jest/globals';
-import { compareLog, getNodeLogs } from '../../../src/vault/members/compare-logs.ts';
+import { compareLog, getNodeLogs } from '#vault/members/compare-logs.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
 import { generateKeys, runToyBackup } from '../../support/sets/toy-sets.ts';
 

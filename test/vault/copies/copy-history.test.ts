@@ -1,7 +1,7 @@
 import { expect, test } from '@jest/globals';
-import { getProtocol } from '../../../src/protocols/registry.ts';
-import { copyMissingVaultObjects } from '../../../src/vault/copies/copy-vault.ts';
-import { verifyVault } from '../../../src/vault/verify/verify.ts';
+import { getProtocol } from '#protocols/registry.ts';
+import { copyMissingVaultObjects } from '#vault/copies/copy-vault.ts';
+import { verifyVault } from '#vault/verify/verify.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
 import { createHistoryFixture, type HistoryFixture } from '../../support/chain/toy-history.ts';
 import { buildBranch, extendChain } from '../../support/chain/toy-network.ts';

@@ -1,16 +1,16 @@
 /** What the copy records as copied, and what it does with the files that it finds in the second vault. */
 
 import { beforeEach, describe, expect, test } from '@jest/globals';
-import { StoredState } from '../../../src/core/chain/stored-state.ts';
-import { LedgerholdError } from '../../../src/core/errors.ts';
-import { toInstant } from '../../../src/core/names.ts';
-import { sha256 } from '../../../src/io/crypto/digest.ts';
-import { listStates } from '../../../src/vault/chain/stored-states.ts';
-import { isCopied, openCopyProgress, readCopiedBackups } from '../../../src/vault/copies/copied-backups.ts';
-import { copyMissingVaultObjects } from '../../../src/vault/copies/copy-vault.ts';
-import { inspectSecondVault } from '../../../src/vault/copies/inspect-copy.ts';
-import { getManifestKey, getTombstoneKey } from '../../../src/vault/layout/layout.ts';
-import { putSigned } from '../../../src/vault/logs/documents.ts';
+import { StoredState } from '#core/chain/stored-state.ts';
+import { LedgerholdError } from '#core/errors.ts';
+import { toInstant } from '#core/names.ts';
+import { sha256 } from '#io/crypto/digest.ts';
+import { listStates } from '#vault/chain/stored-states.ts';
+import { isCopied, openCopyProgress, readCopiedBackups } from '#vault/copies/copied-backups.ts';
+import { copyMissingVaultObjects } from '#vault/copies/copy-vault.ts';
+import { inspectSecondVault } from '#vault/copies/inspect-copy.ts';
+import { getManifestKey, getTombstoneKey } from '#vault/layout/layout.ts';
+import { putSigned } from '#vault/logs/documents.ts';
 import { CountingVault } from '../../fakes/counting-vault.ts';
 import { buildToyChain } from '../../support/chain/toy-chain.ts';
 import { NETWORK, writeChainRuns } from '../../support/growth/long-histories.ts';

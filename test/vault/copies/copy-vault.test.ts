@@ -1,15 +1,15 @@
 import { describe, expect, test } from '@jest/globals';
 import * as fc from 'fast-check';
-import { NodeName } from '../../../src/core/names.ts';
-import { listFolders } from '../../../src/core/storage/vault-folders.ts';
-import { toSlot } from '../../../src/core/time/schedule.ts';
-import type { StoredObject } from '../../../src/core/vault.ts';
-import { CopyRefused, copyMissingVaultObjects } from '../../../src/vault/copies/copy-vault.ts';
-import { inspectSecondVault } from '../../../src/vault/copies/inspect-copy.ts';
-import { toLog } from '../../../src/vault/logs/numbered.ts';
-import { VaultOutdated } from '../../../src/vault/members/compare-logs.ts';
-import { applyRetention, planRetention } from '../../../src/vault/retention/retain.ts';
-import { verifyVault } from '../../../src/vault/verify/verify.ts';
+import { NodeName } from '#core/names.ts';
+import { listFolders } from '#core/storage/vault-folders.ts';
+import { toSlot } from '#core/time/schedule.ts';
+import type { StoredObject } from '#core/vault.ts';
+import { CopyRefused, copyMissingVaultObjects } from '#vault/copies/copy-vault.ts';
+import { inspectSecondVault } from '#vault/copies/inspect-copy.ts';
+import { toLog } from '#vault/logs/numbered.ts';
+import { VaultOutdated } from '#vault/members/compare-logs.ts';
+import { applyRetention, planRetention } from '#vault/retention/retain.ts';
+import { verifyVault } from '#vault/verify/verify.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
 import { buildToyRun, createToySteps, generateKeys, runToyBackup, toyProtocol } from '../../support/sets/toy-sets.ts';
 

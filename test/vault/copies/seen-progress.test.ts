@@ -1,5 +1,5 @@
 import { expect, test } from '@jest/globals';
-import { readLongestStallSeconds, trackStallSeconds } from '../../../src/vault/copies/seen-progress.ts';
+import { readLongestStallSeconds, trackStallSeconds } from '#vault/copies/seen-progress.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
 
 test('detecting a stalled dump does not confuse databases with similar names (app and app-2)', async () => {

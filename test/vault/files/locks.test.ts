@@ -1,9 +1,9 @@
 import { expect, test } from '@jest/globals';
-import type { StoredLock } from '../../../src/core/vault.ts';
-import { forwardVault } from '../../../src/vault/access/forward.ts';
-import { readBackupLock } from '../../../src/vault/files/locks.ts';
-import { isKeyOfKind } from '../../../src/vault/layout/parse-key.ts';
-import { readManifest } from '../../../src/vault/logs/manifests.ts';
+import type { StoredLock } from '#core/vault.ts';
+import { forwardVault } from '#vault/access/forward.ts';
+import { readBackupLock } from '#vault/files/locks.ts';
+import { isKeyOfKind } from '#vault/layout/parse-key.ts';
+import { readManifest } from '#vault/logs/manifests.ts';
 import { VersionedVault } from '../../fakes/versioned-vault.ts';
 import { generateKeys, runToyBackup } from '../../support/sets/toy-sets.ts';
 

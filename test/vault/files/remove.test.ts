@@ -1,10 +1,10 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from '@jest/globals';
-import { assertNotCached } from '../../../src/vault/access/cached-view.ts';
-import { withRequestLimit } from '../../../src/vault/access/request-limit.ts';
-import { REMOVAL_CODES, removeObject } from '../../../src/vault/files/remove.ts';
-import { withReadCache } from '../../../src/vault/verify/read-cache.ts';
+import { assertNotCached } from '#vault/access/cached-view.ts';
+import { withRequestLimit } from '#vault/access/request-limit.ts';
+import { REMOVAL_CODES, removeObject } from '#vault/files/remove.ts';
+import { withReadCache } from '#vault/verify/read-cache.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
 
 const held = [{ node: 'bank', slot: 'a', fence: 1 }];

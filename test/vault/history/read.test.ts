@@ -1,7 +1,7 @@
 import { expect, test } from '@jest/globals';
-import { assessHistory } from '../../../src/core/history/gaps.ts';
-import { requireSetBySelector } from '../../../src/vault/logs/manifests.ts';
-import { expireSet } from '../../../src/vault/sets/expire.ts';
+import { assessHistory } from '#core/history/gaps.ts';
+import { requireSetBySelector } from '#vault/logs/manifests.ts';
+import { expireSet } from '#vault/sets/expire.ts';
 import { CountingVault } from '../../fakes/counting-vault.ts';
 import { createPruningNode, DAY_MS } from '../../support/history/node.ts';
 import { generateKeys } from '../../support/sets/toy-sets.ts';

@@ -1,14 +1,14 @@
 import { expect, test } from '@jest/globals';
 import * as fc from 'fast-check';
-import { NodeName } from '../../../src/core/names.ts';
-import { DEFAULT_LOCK } from '../../../src/core/storage/object-lock.ts';
-import { isPermanentKey } from '../../../src/vault/audit/logs.ts';
-import { isRecordKey } from '../../../src/vault/catch-up/recover-records.ts';
-import { mayArriveEarly } from '../../../src/vault/copies/copy-order.ts';
-import { isVaultKey } from '../../../src/vault/files/uncited.ts';
-import * as layout from '../../../src/vault/layout/layout.ts';
-import { getLockDays, isLockWatched, mayStayUnlocked } from '../../../src/vault/layout/lock-periods.ts';
-import { type KeyKind, parseKey } from '../../../src/vault/layout/parse-key.ts';
+import { NodeName } from '#core/names.ts';
+import { DEFAULT_LOCK } from '#core/storage/object-lock.ts';
+import { isPermanentKey } from '#vault/audit/logs.ts';
+import { isRecordKey } from '#vault/catch-up/recover-records.ts';
+import { mayArriveEarly } from '#vault/copies/copy-order.ts';
+import { isVaultKey } from '#vault/files/uncited.ts';
+import * as layout from '#vault/layout/layout.ts';
+import { getLockDays, isLockWatched, mayStayUnlocked } from '#vault/layout/lock-periods.ts';
+import { type KeyKind, parseKey } from '#vault/layout/parse-key.ts';
 
 const DIGEST = 'a'.repeat(64);
 

@@ -1,8 +1,8 @@
 import { describe, expect, test } from '@jest/globals';
-import { ChainDamaged } from '../../../src/core/sets/manifest.ts';
-import type { Reading } from '../../../src/core/sets/positions.ts';
-import { sha256 } from '../../../src/io/crypto/digest.ts';
-import { verifyVault } from '../../../src/vault/verify/verify.ts';
+import { ChainDamaged } from '#core/sets/manifest.ts';
+import type { Reading } from '#core/sets/positions.ts';
+import { sha256 } from '#io/crypto/digest.ts';
+import { verifyVault } from '#vault/verify/verify.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
 import {
   buildReading,

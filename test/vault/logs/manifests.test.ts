@@ -1,6 +1,6 @@
 import { expect, test } from '@jest/globals';
-import { NodeName } from '../../../src/core/names.ts';
-import { requireSetBySelector } from '../../../src/vault/logs/manifests.ts';
+import { NodeName } from '#core/names.ts';
+import { requireSetBySelector } from '#vault/logs/manifests.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
 import { generateKeys, runToyBackup } from '../../support/sets/toy-sets.ts';
 

@@ -1,7 +1,7 @@
 import { expect, test } from '@jest/globals';
 import * as fc from 'fast-check';
-import { getManifestKey, getManifestsPrefix, getSignatureKey } from '../../../src/vault/layout/layout.ts';
-import { appendRecord, appendToLog, findNewestNumber, toLog } from '../../../src/vault/logs/numbered.ts';
+import { getManifestKey, getManifestsPrefix, getSignatureKey } from '#vault/layout/layout.ts';
+import { appendRecord, appendToLog, findNewestNumber, toLog } from '#vault/logs/numbered.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
 
 const numbered = { prefix: getManifestsPrefix('n'), keyOf: (n: number) => getManifestKey('n', n) };

@@ -1,8 +1,8 @@
 import { describe, expect, test } from '@jest/globals';
-import { DeliveryRoleUnusable, MemberUnavailable } from '../../../src/core/members/delivery.ts';
-import type { Member } from '../../../src/core/members/members.ts';
-import { checkDueMembers } from '../../../src/vault/members/check.ts';
-import { readMember, readMembers } from '../../../src/vault/members/members.ts';
+import { DeliveryRoleUnusable, MemberUnavailable } from '#core/members/delivery.ts';
+import type { Member } from '#core/members/members.ts';
+import { checkDueMembers } from '#vault/members/check.ts';
+import { readMember, readMembers } from '#vault/members/members.ts';
 import { createDeliveryFixture } from '../../support/members/delivery-fixture.ts';
 
 function checkFixture() {

@@ -1,11 +1,11 @@
 import { describe, expect, test } from '@jest/globals';
-import { HistoryDamaged } from '../../../src/core/chain/chain.ts';
-import type { Member } from '../../../src/core/members/members.ts';
-import { sha256 } from '../../../src/io/crypto/digest.ts';
-import { NotADocument, putSigned } from '../../../src/vault/logs/documents.ts';
-import { runDestinationCheck } from '../../../src/vault/members/check.ts';
-import { type DeliverPorts } from '../../../src/vault/members/deliver.ts';
-import { readMember } from '../../../src/vault/members/members.ts';
+import { HistoryDamaged } from '#core/chain/chain.ts';
+import type { Member } from '#core/members/members.ts';
+import { sha256 } from '#io/crypto/digest.ts';
+import { NotADocument, putSigned } from '#vault/logs/documents.ts';
+import { runDestinationCheck } from '#vault/members/check.ts';
+import { type DeliverPorts } from '#vault/members/deliver.ts';
+import { readMember } from '#vault/members/members.ts';
 import { deliverOrThrow } from '../../support/members/deliver-or-throw.ts';
 import { createDeliveryFixture } from '../../support/members/delivery-fixture.ts';
 import { createToySigner, sharedToySigner } from '../../support/members/toy-deliveries.ts';

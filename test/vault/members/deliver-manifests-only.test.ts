@@ -1,8 +1,8 @@
 import { describe, expect, test } from '@jest/globals';
-import { evaluateMemberAlarms } from '../../../src/core/members/alarms.ts';
-import { readDeliveredState } from '../../../src/vault/members/deliveries.ts';
-import { readMember } from '../../../src/vault/members/members.ts';
-import { readMemberStatusWithEstimate } from '../../../src/vault/members/status.ts';
+import { evaluateMemberAlarms } from '#core/members/alarms.ts';
+import { readDeliveredState } from '#vault/members/deliveries.ts';
+import { readMember } from '#vault/members/members.ts';
+import { readMemberStatusWithEstimate } from '#vault/members/status.ts';
 import { createDeliveryFixture } from '../../support/members/delivery-fixture.ts';
 
 const bytes = (text: string) => Buffer.from(text);

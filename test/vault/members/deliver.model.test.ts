@@ -1,8 +1,8 @@
 import { beforeAll, describe, expect, test } from '@jest/globals';
-import { getMemberKey } from '../../../src/vault/layout/layout.ts';
-import { storeSignerPublicKey } from '../../../src/vault/logs/trust.ts';
-import { isDamageError } from '../../../src/vault/members/deliverables.ts';
-import { updateMember } from '../../../src/vault/members/members.ts';
+import { getMemberKey } from '#vault/layout/layout.ts';
+import { storeSignerPublicKey } from '#vault/logs/trust.ts';
+import { isDamageError } from '#vault/members/deliverables.ts';
+import { updateMember } from '#vault/members/members.ts';
 import {
   DeliveryModel,
   type DeliveryOutcome,

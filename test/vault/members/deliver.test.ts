@@ -1,7 +1,7 @@
 import { describe, expect, test } from '@jest/globals';
-import { HistoryDamaged } from '../../../src/core/chain/chain.ts';
-import { Instant } from '../../../src/core/names.ts';
-import { readMember, readMembers, updateMember } from '../../../src/vault/members/members.ts';
+import { HistoryDamaged } from '#core/chain/chain.ts';
+import { Instant } from '#core/names.ts';
+import { readMember, readMembers, updateMember } from '#vault/members/members.ts';
 import { deliverOrThrow } from '../../support/members/deliver-or-throw.ts';
 import { createDeliveryFixture } from '../../support/members/delivery-fixture.ts';
 import { sharedToySigner } from '../../support/members/toy-deliveries.ts';

@@ -1,7 +1,7 @@
 import { describe, expect, test } from '@jest/globals';
-import { type Vault, VaultUnavailable } from '../../../src/core/vault.ts';
-import { getChainManifestKey, parseKeyNumber } from '../../../src/vault/layout/layout.ts';
-import { type DeliveryUnit, isDamageError, readDeliveryUnits } from '../../../src/vault/members/deliverables.ts';
+import { type Vault, VaultUnavailable } from '#core/vault.ts';
+import { getChainManifestKey, parseKeyNumber } from '#vault/layout/layout.ts';
+import { type DeliveryUnit, isDamageError, readDeliveryUnits } from '#vault/members/deliverables.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
 import { ToyHistory } from '../../support/members/toy-deliveries.ts';
 

@@ -1,23 +1,14 @@
 import { describe, expect, test } from '@jest/globals';
-import { toCanonicalBytes } from '../../../src/core/canonical.ts';
-import type { Delivered } from '../../../src/core/members/delivery.ts';
-import type { Member } from '../../../src/core/members/members.ts';
-import type { Signer } from '../../../src/core/ports.ts';
-import { sha256 } from '../../../src/io/crypto/digest.ts';
-import {
-  getDeliveryReceiptKey,
-  getPublicKeyObjectKey,
-  getReadBackKey,
-  getSignatureKey,
-} from '../../../src/vault/layout/layout.ts';
-import { storeSignerPublicKey } from '../../../src/vault/logs/trust.ts';
-import {
-  appendReceipt,
-  readCurrentRegistrationReceipts,
-  readDeliveredState,
-} from '../../../src/vault/members/deliveries.ts';
-import { readMember } from '../../../src/vault/members/members.ts';
-import { loadNewestReadBack } from '../../../src/vault/members/read-backs.ts';
+import { toCanonicalBytes } from '#core/canonical.ts';
+import type { Delivered } from '#core/members/delivery.ts';
+import type { Member } from '#core/members/members.ts';
+import type { Signer } from '#core/ports.ts';
+import { sha256 } from '#io/crypto/digest.ts';
+import { getDeliveryReceiptKey, getPublicKeyObjectKey, getReadBackKey, getSignatureKey } from '#vault/layout/layout.ts';
+import { storeSignerPublicKey } from '#vault/logs/trust.ts';
+import { appendReceipt, readCurrentRegistrationReceipts, readDeliveredState } from '#vault/members/deliveries.ts';
+import { readMember } from '#vault/members/members.ts';
+import { loadNewestReadBack } from '#vault/members/read-backs.ts';
 import { createDeliveryFixture } from '../../support/members/delivery-fixture.ts';
 import { createToySigner, sharedToySigner } from '../../support/members/toy-deliveries.ts';
 

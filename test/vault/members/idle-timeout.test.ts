@@ -1,10 +1,10 @@
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
-import { type Deliverable, MemberUnavailable } from '../../../src/core/members/delivery.ts';
-import type { Member } from '../../../src/core/members/members.ts';
-import { sha256 } from '../../../src/io/crypto/digest.ts';
-import { runDestinationCheck } from '../../../src/vault/members/check.ts';
-import { IDLE_TIMEOUT_MINUTES, withIdleTimeout } from '../../../src/vault/members/idle-timeout.ts';
-import { readMember } from '../../../src/vault/members/members.ts';
+import { type Deliverable, MemberUnavailable } from '#core/members/delivery.ts';
+import type { Member } from '#core/members/members.ts';
+import { sha256 } from '#io/crypto/digest.ts';
+import { runDestinationCheck } from '#vault/members/check.ts';
+import { IDLE_TIMEOUT_MINUTES, withIdleTimeout } from '#vault/members/idle-timeout.ts';
+import { readMember } from '#vault/members/members.ts';
 import { MemberStore } from '../../fakes/member-store.ts';
 import { createDeliveryFixture } from '../../support/members/delivery-fixture.ts';
 import { VirtualTime } from '../../support/virtual-time.ts';

@@ -1,7 +1,7 @@
 import { expect, test } from '@jest/globals';
-import type { Member } from '../../../src/core/members/members.ts';
-import { readMember } from '../../../src/vault/members/members.ts';
-import { readMemberStatusWithEstimate } from '../../../src/vault/members/status.ts';
+import type { Member } from '#core/members/members.ts';
+import { readMember } from '#vault/members/members.ts';
+import { readMemberStatusWithEstimate } from '#vault/members/status.ts';
 import { createDeliveryFixture } from '../../support/members/delivery-fixture.ts';
 
 /** A member in the middle of its first delivery. */

@@ -1,6 +1,6 @@
 import { beforeAll, describe, expect, test } from '@jest/globals';
-import { getProtocol } from '../../../src/protocols/registry.ts';
-import { verifyVault } from '../../../src/vault/verify/verify.ts';
+import { getProtocol } from '#protocols/registry.ts';
+import { verifyVault } from '#vault/verify/verify.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
 import { CHAIN_NODE, type HistoryFixture } from '../../support/chain/toy-history.ts';
 import { createMemberCopy, createThreeRunHistory } from '../../support/members/copy.ts';

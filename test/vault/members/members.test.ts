@@ -1,5 +1,5 @@
 import { describe, expect, test } from '@jest/globals';
-import { readMember, readMembers, readMemberVersions, updateMember } from '../../../src/vault/members/members.ts';
+import { readMember, readMembers, readMemberVersions, updateMember } from '#vault/members/members.ts';
 import { createDeliveryFixture } from '../../support/members/delivery-fixture.ts';
 
 const bytes = (text: string) => Buffer.from(text);

@@ -1,11 +1,11 @@
 import { describe, expect, test } from '@jest/globals';
-import type { Member } from '../../../src/core/members/members.ts';
-import { getProtocol } from '../../../src/protocols/registry.ts';
-import { getChainManifestKey, getDestinationMarkerKey } from '../../../src/vault/layout/layout.ts';
-import { hashDestinationUrl } from '../../../src/vault/members/deliveries.ts';
-import { readMember } from '../../../src/vault/members/members.ts';
-import { findRunsOnlyAtMember } from '../../../src/vault/members/newer-copy.ts';
-import { verifyVault } from '../../../src/vault/verify/verify.ts';
+import type { Member } from '#core/members/members.ts';
+import { getProtocol } from '#protocols/registry.ts';
+import { getChainManifestKey, getDestinationMarkerKey } from '#vault/layout/layout.ts';
+import { hashDestinationUrl } from '#vault/members/deliveries.ts';
+import { readMember } from '#vault/members/members.ts';
+import { findRunsOnlyAtMember } from '#vault/members/newer-copy.ts';
+import { verifyVault } from '#vault/verify/verify.ts';
 import { createDeliveryFixture } from '../../support/members/delivery-fixture.ts';
 import { createToySigner, sharedToySigner } from '../../support/members/toy-deliveries.ts';
 

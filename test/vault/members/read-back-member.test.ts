@@ -1,13 +1,13 @@
 import { describe, expect, test } from '@jest/globals';
-import { toCanonicalBytes } from '../../../src/core/canonical.ts';
-import { MemberUnavailable } from '../../../src/core/members/delivery.ts';
-import { READ_BACK_DAYS } from '../../../src/core/members/read-back.ts';
-import { Instant } from '../../../src/core/names.ts';
-import { ColdObject } from '../../../src/core/vault.ts';
-import { sha256 } from '../../../src/io/crypto/digest.ts';
-import { readMember } from '../../../src/vault/members/members.ts';
-import { loadNewestReadBack } from '../../../src/vault/members/read-backs.ts';
-import { readMemberStatusWithEstimate } from '../../../src/vault/members/status.ts';
+import { toCanonicalBytes } from '#core/canonical.ts';
+import { MemberUnavailable } from '#core/members/delivery.ts';
+import { READ_BACK_DAYS } from '#core/members/read-back.ts';
+import { Instant } from '#core/names.ts';
+import { ColdObject } from '#core/vault.ts';
+import { sha256 } from '#io/crypto/digest.ts';
+import { readMember } from '#vault/members/members.ts';
+import { loadNewestReadBack } from '#vault/members/read-backs.ts';
+import { readMemberStatusWithEstimate } from '#vault/members/status.ts';
 import { createDeliveryFixture } from '../../support/members/delivery-fixture.ts';
 
 const DAY = 86_400;

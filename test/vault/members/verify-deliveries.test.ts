@@ -1,18 +1,13 @@
 import { beforeAll, describe, expect, test } from '@jest/globals';
-import { toCanonicalBytes } from '../../../src/core/canonical.ts';
-import { addDeliveryTotals, type DeliveryReceipt } from '../../../src/core/members/delivery.ts';
-import type { ReadBack } from '../../../src/core/members/read-back.ts';
-import type { Signer } from '../../../src/core/ports.ts';
-import { sha256 } from '../../../src/io/crypto/digest.ts';
-import { getProtocol } from '../../../src/protocols/registry.ts';
-import {
-  getChainManifestKey,
-  getDeliveryReceiptKey,
-  getReadBackKey,
-  getSignatureKey,
-} from '../../../src/vault/layout/layout.ts';
-import { endorseKey } from '../../../src/vault/logs/trust.ts';
-import { type VerifyReport, verifyVault } from '../../../src/vault/verify/verify.ts';
+import { toCanonicalBytes } from '#core/canonical.ts';
+import { addDeliveryTotals, type DeliveryReceipt } from '#core/members/delivery.ts';
+import type { ReadBack } from '#core/members/read-back.ts';
+import type { Signer } from '#core/ports.ts';
+import { sha256 } from '#io/crypto/digest.ts';
+import { getProtocol } from '#protocols/registry.ts';
+import { getChainManifestKey, getDeliveryReceiptKey, getReadBackKey, getSignatureKey } from '#vault/layout/layout.ts';
+import { endorseKey } from '#vault/logs/trust.ts';
+import { type VerifyReport, verifyVault } from '#vault/verify/verify.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
 import { createDeliveryFixture } from '../../support/members/delivery-fixture.ts';
 import { createToySigner, sharedToySigner } from '../../support/members/toy-deliveries.ts';

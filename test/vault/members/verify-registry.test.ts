@@ -1,11 +1,11 @@
 import { beforeAll, describe, expect, test } from '@jest/globals';
-import { toCanonicalBytes } from '../../../src/core/canonical.ts';
-import type { Member } from '../../../src/core/members/members.ts';
-import { sha256 } from '../../../src/io/crypto/digest.ts';
-import { getProtocol } from '../../../src/protocols/registry.ts';
-import { getMemberKey } from '../../../src/vault/layout/layout.ts';
-import { computeSelfDigest } from '../../../src/vault/members/members.ts';
-import { type VerifyReport, verifyVault } from '../../../src/vault/verify/verify.ts';
+import { toCanonicalBytes } from '#core/canonical.ts';
+import type { Member } from '#core/members/members.ts';
+import { sha256 } from '#io/crypto/digest.ts';
+import { getProtocol } from '#protocols/registry.ts';
+import { getMemberKey } from '#vault/layout/layout.ts';
+import { computeSelfDigest } from '#vault/members/members.ts';
+import { type VerifyReport, verifyVault } from '#vault/verify/verify.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
 import { type Objects, parseStoredJson } from '../../support/forge.ts';
 import { createDeliveryFixture } from '../../support/members/delivery-fixture.ts';

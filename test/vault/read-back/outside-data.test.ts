@@ -1,9 +1,9 @@
 import { describe, expect, test } from '@jest/globals';
-import type { Result } from '../../../src/core/evidence/record.ts';
-import { VaultUnavailable } from '../../../src/core/vault.ts';
-import { readManifest } from '../../../src/vault/logs/manifests.ts';
-import { type RepositoryReader, readBackNode } from '../../../src/vault/read-back/read-back.ts';
-import { recordResults } from '../../../src/vault/records/evidence.ts';
+import type { Result } from '#core/evidence/record.ts';
+import { VaultUnavailable } from '#core/vault.ts';
+import { readManifest } from '#vault/logs/manifests.ts';
+import { type RepositoryReader, readBackNode } from '#vault/read-back/read-back.ts';
+import { recordResults } from '#vault/records/evidence.ts';
 import { createNotedNode } from '../../support/sets/noted-node.ts';
 
 const REPOSITORY = 'pgbackrest:main:repo1';

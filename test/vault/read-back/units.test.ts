@@ -1,8 +1,8 @@
 import { expect, test } from '@jest/globals';
-import { addResults } from '../../../src/core/evidence/add-results.ts';
-import { NO_EVIDENCE, type Result } from '../../../src/core/evidence/record.ts';
-import { Instant } from '../../../src/core/names.ts';
-import { toUnitIfDue } from '../../../src/vault/read-back/units.ts';
+import { addResults } from '#core/evidence/add-results.ts';
+import { NO_EVIDENCE, type Result } from '#core/evidence/record.ts';
+import { Instant } from '#core/names.ts';
+import { toUnitIfDue } from '#vault/read-back/units.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
 
 test('with more kept backups than the evidence remembers, each is still due every 5 days, and a new one at once', () => {

@@ -1,5 +1,5 @@
 import { expect, test } from '@jest/globals';
-import { VaultUnavailable } from '../../../src/core/vault.ts';
+import { VaultUnavailable } from '#core/vault.ts';
 import { createReadBackSite } from '../../support/read-back/site.ts';
 
 const AMPLE = 1e9;

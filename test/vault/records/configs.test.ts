@@ -1,10 +1,10 @@
 import { expect, test } from '@jest/globals';
-import { toCanonicalBytes } from '../../../src/core/canonical.ts';
-import { sha256 } from '../../../src/io/crypto/digest.ts';
-import { getConfigKey } from '../../../src/vault/layout/layout.ts';
-import { putSigned } from '../../../src/vault/logs/documents.ts';
-import { resolveTrustedKeys, storeSignerPublicKey } from '../../../src/vault/logs/trust.ts';
-import { readStoredConfigs } from '../../../src/vault/records/configs.ts';
+import { toCanonicalBytes } from '#core/canonical.ts';
+import { sha256 } from '#io/crypto/digest.ts';
+import { getConfigKey } from '#vault/layout/layout.ts';
+import { putSigned } from '#vault/logs/documents.ts';
+import { resolveTrustedKeys, storeSignerPublicKey } from '#vault/logs/trust.ts';
+import { readStoredConfigs } from '#vault/records/configs.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
 import { generateKeys } from '../../support/sets/toy-sets.ts';
 

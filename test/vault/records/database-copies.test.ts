@@ -1,12 +1,12 @@
 import { expect, test } from '@jest/globals';
-import { NetworkName, NodeName, toInstant } from '../../../src/core/names.ts';
-import { isVaultKey } from '../../../src/vault/files/uncited.ts';
+import { NetworkName, NodeName, toInstant } from '#core/names.ts';
+import { isVaultKey } from '#vault/files/uncited.ts';
 import {
   readCopyHistory,
   readOpenCopies,
   recordDatabaseCopy,
   removeDatabaseCopy,
-} from '../../../src/vault/records/database-copies.ts';
+} from '#vault/records/database-copies.ts';
 import { CountingVault } from '../../fakes/counting-vault.ts';
 import { generateKeys } from '../../support/sets/toy-sets.ts';
 

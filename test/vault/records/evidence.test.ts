@@ -1,10 +1,10 @@
 import { describe, expect, test } from '@jest/globals';
-import { findKeyTest, findLastGoodRestore, getReadAt, listDamage } from '../../../src/core/evidence/queries.ts';
-import type { Result } from '../../../src/core/evidence/record.ts';
-import { MAX_SEQ } from '../../../src/core/names.ts';
-import { isVaultKey } from '../../../src/vault/files/uncited.ts';
-import { getEvidenceKey, getTombstoneKey } from '../../../src/vault/layout/layout.ts';
-import { readEvidence, recordResults } from '../../../src/vault/records/evidence.ts';
+import { findKeyTest, findLastGoodRestore, getReadAt, listDamage } from '#core/evidence/queries.ts';
+import type { Result } from '#core/evidence/record.ts';
+import { MAX_SEQ } from '#core/names.ts';
+import { isVaultKey } from '#vault/files/uncited.ts';
+import { getEvidenceKey, getTombstoneKey } from '#vault/layout/layout.ts';
+import { readEvidence, recordResults } from '#vault/records/evidence.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
 import { generateKeys } from '../../support/sets/toy-sets.ts';
 

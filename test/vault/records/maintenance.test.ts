@@ -1,9 +1,9 @@
 import { expect, test } from '@jest/globals';
-import { findOpenMaintenance, Maintenance } from '../../../src/core/alarms/maintenance.ts';
-import { NetworkName } from '../../../src/core/names.ts';
-import { isVaultKey } from '../../../src/vault/files/uncited.ts';
-import { getMaintenanceKey } from '../../../src/vault/layout/layout.ts';
-import { readMaintenance, readMaintenanceHistory, updateMaintenance } from '../../../src/vault/records/maintenance.ts';
+import { findOpenMaintenance, Maintenance } from '#core/alarms/maintenance.ts';
+import { NetworkName } from '#core/names.ts';
+import { isVaultKey } from '#vault/files/uncited.ts';
+import { getMaintenanceKey } from '#vault/layout/layout.ts';
+import { readMaintenance, readMaintenanceHistory, updateMaintenance } from '#vault/records/maintenance.ts';
 import { CountingVault } from '../../fakes/counting-vault.ts';
 import { generateKeys } from '../../support/sets/toy-sets.ts';
 

@@ -1,6 +1,6 @@
 import { expect, test } from '@jest/globals';
-import { Instant, NodeName, Seq } from '../../../src/core/names.ts';
-import { findOtherHeir, recordTakeover } from '../../../src/vault/records/takeovers.ts';
+import { Instant, NodeName, Seq } from '#core/names.ts';
+import { findOtherHeir, recordTakeover } from '#vault/records/takeovers.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
 
 const atHour = (hour: number): Instant => Instant.parse(new Date(Date.UTC(2026, 10, 1, hour)).toISOString());

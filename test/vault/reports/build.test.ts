@@ -1,18 +1,18 @@
 import { describe, expect, jest, test } from '@jest/globals';
-import { toCanonicalBytes } from '../../../src/core/canonical.ts';
-import { Report } from '../../../src/core/reports/report.ts';
-import type { Artifact, Captured } from '../../../src/core/sets/receipts.ts';
-import { toRecordedSchedule } from '../../../src/core/time/recorded-schedule.ts';
-import { VaultUnavailable } from '../../../src/core/vault.ts';
-import { sha256 } from '../../../src/io/crypto/digest.ts';
-import { updateChainSettings } from '../../../src/vault/chain/settings.ts';
-import { updateRecordedSchedule } from '../../../src/vault/checks/schedules.ts';
-import { copyMissingVaultObjects } from '../../../src/vault/copies/copy-vault.ts';
-import { readVaultFormat } from '../../../src/vault/logs/format.ts';
-import { acceptGap } from '../../../src/vault/logs/gaps.ts';
-import { readAllSetsOrThrow } from '../../../src/vault/logs/manifests.ts';
-import { resolveTrustedKeys } from '../../../src/vault/logs/trust.ts';
-import { expireSet } from '../../../src/vault/sets/expire.ts';
+import { toCanonicalBytes } from '#core/canonical.ts';
+import { Report } from '#core/reports/report.ts';
+import type { Artifact, Captured } from '#core/sets/receipts.ts';
+import { toRecordedSchedule } from '#core/time/recorded-schedule.ts';
+import { VaultUnavailable } from '#core/vault.ts';
+import { sha256 } from '#io/crypto/digest.ts';
+import { updateChainSettings } from '#vault/chain/settings.ts';
+import { updateRecordedSchedule } from '#vault/checks/schedules.ts';
+import { copyMissingVaultObjects } from '#vault/copies/copy-vault.ts';
+import { readVaultFormat } from '#vault/logs/format.ts';
+import { acceptGap } from '#vault/logs/gaps.ts';
+import { readAllSetsOrThrow } from '#vault/logs/manifests.ts';
+import { resolveTrustedKeys } from '#vault/logs/trust.ts';
+import { expireSet } from '#vault/sets/expire.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
 import {
   CHAIN,

@@ -1,11 +1,11 @@
 import { expect, test } from '@jest/globals';
-import { Instant, NetworkName, NodeName, Sha256 } from '../../../src/core/names.ts';
-import { formatReportHtml } from '../../../src/core/reports/html.ts';
-import { Report } from '../../../src/core/reports/report.ts';
-import type { RestoreEntry } from '../../../src/core/restore/restore-log.ts';
-import type { Captured } from '../../../src/core/sets/receipts.ts';
-import { recordDatabaseCopy, removeDatabaseCopy } from '../../../src/vault/records/database-copies.ts';
-import { appendRestoreEntry } from '../../../src/vault/records/restores.ts';
+import { Instant, NetworkName, NodeName, Sha256 } from '#core/names.ts';
+import { formatReportHtml } from '#core/reports/html.ts';
+import { Report } from '#core/reports/report.ts';
+import type { RestoreEntry } from '#core/restore/restore-log.ts';
+import type { Captured } from '#core/sets/receipts.ts';
+import { recordDatabaseCopy, removeDatabaseCopy } from '#vault/records/database-copies.ts';
+import { appendRestoreEntry } from '#vault/records/restores.ts';
 import { createReportFixture, HOUR, type ReportFixture, START } from '../../support/reports/fixture.ts';
 import { generateKeys } from '../../support/sets/toy-sets.ts';
 

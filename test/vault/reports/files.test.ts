@@ -1,18 +1,18 @@
 import { beforeAll, expect, test } from '@jest/globals';
-import { run } from '../../../lambdas/write-report/run.ts';
-import { DOCUMENTS } from '../../../lib/storage/vault-documents.ts';
-import { formatReportHtml } from '../../../src/core/reports/html.ts';
-import type { Report } from '../../../src/core/reports/report.ts';
-import { verifySignature } from '../../../src/io/crypto/signatures.ts';
-import { isVaultKey } from '../../../src/vault/files/uncited.ts';
+import { formatReportHtml } from '#core/reports/html.ts';
+import type { Report } from '#core/reports/report.ts';
+import { verifySignature } from '#io/crypto/signatures.ts';
+import { run } from '#lambdas/write-report/run.ts';
+import { DOCUMENTS } from '#lib/storage/vault-documents.ts';
+import { isVaultKey } from '#vault/files/uncited.ts';
 import {
   MAX_REPORT_BYTES,
   type ReportFiles,
   sealReport,
   storeReport,
   verifyReportFiles,
-} from '../../../src/vault/verify/report-files.ts';
-import { verifyVault } from '../../../src/vault/verify/verify.ts';
+} from '#vault/verify/report-files.ts';
+import { verifyVault } from '#vault/verify/verify.ts';
 import type { MemoryVault } from '../../fakes/memory-vault.ts';
 import { createCompliantDay, type ReportFixture, WITH_CHAIN } from '../../support/reports/fixture.ts';
 import { generateKeys, toyProtocol } from '../../support/sets/toy-sets.ts';

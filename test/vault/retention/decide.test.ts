@@ -1,15 +1,15 @@
 /** What postpones an expiry: earlier settings, and a missing copy. */
 
 import { beforeEach, describe, expect, test } from '@jest/globals';
-import type { RetainPolicy } from '../../../lambdas/retain-node/contract.ts';
-import { MAX_SEQ } from '../../../src/core/names.ts';
-import { openCopyProgress } from '../../../src/vault/copies/copied-backups.ts';
-import { copyMissingVaultObjects } from '../../../src/vault/copies/copy-vault.ts';
-import { getEvidenceKey, getManifestKey } from '../../../src/vault/layout/layout.ts';
-import { countAwaitingCopy, getAwaitingCopyPrefix, isAwaitingCopy } from '../../../src/vault/policy/awaiting-copy.ts';
-import { endAnnouncedWeeks, openSettingsLogs } from '../../../src/vault/policy/settings.ts';
-import { readNewestMarker } from '../../../src/vault/records/markers.ts';
-import { acceptLoss } from '../../../src/vault/sets/accepted-losses.ts';
+import { MAX_SEQ } from '#core/names.ts';
+import type { RetainPolicy } from '#lambdas/retain-node/contract.ts';
+import { openCopyProgress } from '#vault/copies/copied-backups.ts';
+import { copyMissingVaultObjects } from '#vault/copies/copy-vault.ts';
+import { getEvidenceKey, getManifestKey } from '#vault/layout/layout.ts';
+import { countAwaitingCopy, getAwaitingCopyPrefix, isAwaitingCopy } from '#vault/policy/awaiting-copy.ts';
+import { endAnnouncedWeeks, openSettingsLogs } from '#vault/policy/settings.ts';
+import { readNewestMarker } from '#vault/records/markers.ts';
+import { acceptLoss } from '#vault/sets/accepted-losses.ts';
 import { CountingVault } from '../../fakes/counting-vault.ts';
 import {
   type Accounts,

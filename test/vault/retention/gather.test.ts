@@ -1,23 +1,23 @@
 /** Each fact that the decision takes, from the vault's records to the files that are left. */
 
 import { beforeEach, describe, expect, test } from '@jest/globals';
-import type { CopyRetention } from '../../../lambdas/prune-copies/contract.ts';
-import type { Result, VaultRole } from '../../../src/core/evidence/record.ts';
-import { NodeName, toInstant } from '../../../src/core/names.ts';
-import { CopyDrillRecord } from '../../../src/core/sets/drill.ts';
-import { formatUserHolder } from '../../../src/core/sets/hold.ts';
-import type { Reading } from '../../../src/core/sets/positions.ts';
-import { toSlot } from '../../../src/core/time/schedule.ts';
-import { recordCopyDrill } from '../../../src/vault/copies/copy-drills.ts';
-import { getEvidenceKey, getManifestKey } from '../../../src/vault/layout/layout.ts';
-import { putSigned } from '../../../src/vault/logs/documents.ts';
-import { requireSetBySelector } from '../../../src/vault/logs/manifests.ts';
-import { acceptLoss } from '../../../src/vault/sets/accepted-losses.ts';
-import { requestForget } from '../../../src/vault/sets/forget-requests.ts';
-import { placeRetentionHold } from '../../../src/vault/sets/holds.ts';
-import { openOwnRemovalLog, openRemovalLog, recordRemovals } from '../../../src/vault/sets/removals.ts';
-import { giveUpIdentities } from '../../../src/vault/sets/rollbacks.ts';
-import { placeUserHold, releaseBackup } from '../../../src/vault/sets/user-holds.ts';
+import type { Result, VaultRole } from '#core/evidence/record.ts';
+import { NodeName, toInstant } from '#core/names.ts';
+import { CopyDrillRecord } from '#core/sets/drill.ts';
+import { formatUserHolder } from '#core/sets/hold.ts';
+import type { Reading } from '#core/sets/positions.ts';
+import { toSlot } from '#core/time/schedule.ts';
+import type { CopyRetention } from '#lambdas/prune-copies/contract.ts';
+import { recordCopyDrill } from '#vault/copies/copy-drills.ts';
+import { getEvidenceKey, getManifestKey } from '#vault/layout/layout.ts';
+import { putSigned } from '#vault/logs/documents.ts';
+import { requireSetBySelector } from '#vault/logs/manifests.ts';
+import { acceptLoss } from '#vault/sets/accepted-losses.ts';
+import { requestForget } from '#vault/sets/forget-requests.ts';
+import { placeRetentionHold } from '#vault/sets/holds.ts';
+import { openOwnRemovalLog, openRemovalLog, recordRemovals } from '#vault/sets/removals.ts';
+import { giveUpIdentities } from '#vault/sets/rollbacks.ts';
+import { placeUserHold, releaseBackup } from '#vault/sets/user-holds.ts';
 import type { CountingVault } from '../../fakes/counting-vault.ts';
 import { NETWORK } from '../../support/growth/long-histories.ts';
 import {

@@ -1,11 +1,7 @@
 import { expect, test } from '@jest/globals';
-import { formatSetRanges } from '../../../src/core/rotation/format-set-ranges.ts';
-import { getManifestKey, getTombstoneKey } from '../../../src/vault/layout/layout.ts';
-import {
-  createCachedRetainedSetsReader,
-  readKeysOfSets,
-  sampleRetainedSets,
-} from '../../../src/vault/rotation/retained-sets.ts';
+import { formatSetRanges } from '#core/rotation/format-set-ranges.ts';
+import { getManifestKey, getTombstoneKey } from '#vault/layout/layout.ts';
+import { createCachedRetainedSetsReader, readKeysOfSets, sampleRetainedSets } from '#vault/rotation/retained-sets.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
 import { backUpWithNotes } from '../../support/rotation/backup-with-notes.ts';
 

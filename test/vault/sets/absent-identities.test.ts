@@ -1,9 +1,9 @@
 import { beforeEach, describe, expect, test } from '@jest/globals';
-import { findIdentitiesAbsence, getIdentitiesState } from '../../../src/core/sets/absent-identities.ts';
-import type { Vault } from '../../../src/core/vault.ts';
-import { readManifest } from '../../../src/vault/logs/manifests.ts';
-import { planRetention } from '../../../src/vault/retention/retain.ts';
-import { verifyVault } from '../../../src/vault/verify/verify.ts';
+import { findIdentitiesAbsence, getIdentitiesState } from '#core/sets/absent-identities.ts';
+import type { Vault } from '#core/vault.ts';
+import { readManifest } from '#vault/logs/manifests.ts';
+import { planRetention } from '#vault/retention/retain.ts';
+import { verifyVault } from '#vault/verify/verify.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
 import {
   buildToyRun,

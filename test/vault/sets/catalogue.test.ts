@@ -1,13 +1,13 @@
 import { expect, test } from '@jest/globals';
 import * as fc from 'fast-check';
-import { ignoreError } from '../../../src/core/errors.ts';
-import { NO_EVIDENCE } from '../../../src/core/evidence/record.ts';
-import { listFaults, listUnchecked } from '../../../src/core/restore/faults.ts';
-import { NoSafeSet } from '../../../src/core/restore/objections.ts';
-import type { Manifest } from '../../../src/core/sets/manifest.ts';
-import { readManifest } from '../../../src/vault/logs/manifests.ts';
-import { recordResults } from '../../../src/vault/records/evidence.ts';
-import { type CataloguePorts, openCatalogue } from '../../../src/vault/sets/catalogue.ts';
+import { ignoreError } from '#core/errors.ts';
+import { NO_EVIDENCE } from '#core/evidence/record.ts';
+import { listFaults, listUnchecked } from '#core/restore/faults.ts';
+import { NoSafeSet } from '#core/restore/objections.ts';
+import type { Manifest } from '#core/sets/manifest.ts';
+import { readManifest } from '#vault/logs/manifests.ts';
+import { recordResults } from '#vault/records/evidence.ts';
+import { type CataloguePorts, openCatalogue } from '#vault/sets/catalogue.ts';
 import { createNotedNode } from '../../support/sets/noted-node.ts';
 
 type Node = ReturnType<typeof createNotedNode>;

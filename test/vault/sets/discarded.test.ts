@@ -1,8 +1,8 @@
 import { expect, test } from '@jest/globals';
-import { NodeName, Sha256, toInstant } from '../../../src/core/names.ts';
-import type { RestoreEntry } from '../../../src/core/restore/restore-log.ts';
-import { RunRecord } from '../../../src/core/restore/run-record.ts';
-import { appendRestoreEntry } from '../../../src/vault/records/restores.ts';
+import { NodeName, Sha256, toInstant } from '#core/names.ts';
+import type { RestoreEntry } from '#core/restore/restore-log.ts';
+import { RunRecord } from '#core/restore/run-record.ts';
+import { appendRestoreEntry } from '#vault/records/restores.ts';
 import { createNotedNode } from '../../support/sets/noted-node.ts';
 
 test.each([

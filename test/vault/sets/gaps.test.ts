@@ -1,5 +1,5 @@
 import { expect, test } from '@jest/globals';
-import { recordResults } from '../../../src/vault/records/evidence.ts';
+import { recordResults } from '#vault/records/evidence.ts';
 import { createNotedNode } from '../../support/sets/noted-node.ts';
 
 test('a backup that has failed its restore test closes no gap in the pruning window', async () => {

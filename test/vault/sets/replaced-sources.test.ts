@@ -1,8 +1,8 @@
 import { describe, expect, test } from '@jest/globals';
-import { NodeName, Sha256, toInstant } from '../../../src/core/names.ts';
-import type { RestoreEntry } from '../../../src/core/restore/restore-log.ts';
-import { appendRestoreEntry } from '../../../src/vault/records/restores.ts';
-import { acceptOpenRollbacks } from '../../../src/vault/sets/rollbacks.ts';
+import { NodeName, Sha256, toInstant } from '#core/names.ts';
+import type { RestoreEntry } from '#core/restore/restore-log.ts';
+import { appendRestoreEntry } from '#vault/records/restores.ts';
+import { acceptOpenRollbacks } from '#vault/sets/rollbacks.ts';
 import { createNotedNode } from '../../support/sets/noted-node.ts';
 
 const inRds = (resourceId: string) => ({ resourceId });

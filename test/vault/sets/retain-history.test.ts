@@ -1,9 +1,9 @@
 import { expect, test } from '@jest/globals';
-import { createCalendar } from '../../../src/core/time/calendar.ts';
-import { listCopiedFiles } from '../../../src/vault/copies/copied-files.ts';
-import { copyMissingVaultObjects } from '../../../src/vault/copies/copy-vault.ts';
-import { requireSetBySelector } from '../../../src/vault/logs/manifests.ts';
-import { giveUpIdentities } from '../../../src/vault/sets/rollbacks.ts';
+import { createCalendar } from '#core/time/calendar.ts';
+import { listCopiedFiles } from '#vault/copies/copied-files.ts';
+import { copyMissingVaultObjects } from '#vault/copies/copy-vault.ts';
+import { requireSetBySelector } from '#vault/logs/manifests.ts';
+import { giveUpIdentities } from '#vault/sets/rollbacks.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
 import { listProtectedBackups } from '../../support/decision/second-account.ts';
 import { createNotedNode } from '../../support/sets/noted-node.ts';

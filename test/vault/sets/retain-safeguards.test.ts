@@ -1,17 +1,17 @@
 import { expect, test } from '@jest/globals';
-import type { Backup } from '../../../src/core/decision/facts.ts';
-import { KEEP_RULES } from '../../../src/core/decision/keep-rules.ts';
-import { createView } from '../../../src/core/decision/view.ts';
-import { addResults } from '../../../src/core/evidence/add-results.ts';
-import { NO_EVIDENCE, type Result, type VaultRole } from '../../../src/core/evidence/record.ts';
-import type { BackupKind } from '../../../src/core/kinds/kind.ts';
-import type { BackupData } from '../../../src/core/kinds/kinds.ts';
-import { PGBACKREST } from '../../../src/core/kinds/pgbackrest.ts';
-import { RDS } from '../../../src/core/kinds/rds.ts';
-import { ComponentName, toInstant } from '../../../src/core/names.ts';
-import type { Manifest } from '../../../src/core/sets/manifest.ts';
-import { createCalendar } from '../../../src/core/time/calendar.ts';
-import { describeBackup } from '../../../src/vault/retention/describe.ts';
+import type { Backup } from '#core/decision/facts.ts';
+import { KEEP_RULES } from '#core/decision/keep-rules.ts';
+import { createView } from '#core/decision/view.ts';
+import { addResults } from '#core/evidence/add-results.ts';
+import { NO_EVIDENCE, type Result, type VaultRole } from '#core/evidence/record.ts';
+import type { BackupKind } from '#core/kinds/kind.ts';
+import type { BackupData } from '#core/kinds/kinds.ts';
+import { PGBACKREST } from '#core/kinds/pgbackrest.ts';
+import { RDS } from '#core/kinds/rds.ts';
+import { ComponentName, toInstant } from '#core/names.ts';
+import type { Manifest } from '#core/sets/manifest.ts';
+import { createCalendar } from '#core/time/calendar.ts';
+import { describeBackup } from '#vault/retention/describe.ts';
 import { DAMAGED, listKept, plain } from '../../support/decision/facts.ts';
 
 /** Applies only the safeguards, to the facts that these results give. */

@@ -1,15 +1,15 @@
 import { describe, expect, test } from '@jest/globals';
-import { NetworkName } from '../../../src/core/names.ts';
-import type { CaptureOrder } from '../../../src/core/ports.ts';
-import { type ManagedVolumeSnapshot, VOLUME_FACT } from '../../../src/core/sets/volumes.ts';
-import { resolveTrustedKeys } from '../../../src/vault/logs/trust.ts';
-import { recordResults } from '../../../src/vault/records/evidence.ts';
-import { toRetentionResults } from '../../../src/vault/retention/results.ts';
-import { applyRetention, planRetention } from '../../../src/vault/retention/retain.ts';
-import { acceptLoss } from '../../../src/vault/sets/accepted-losses.ts';
-import { takeInventory } from '../../../src/vault/sets/inventory.ts';
-import { placeUserHold } from '../../../src/vault/sets/user-holds.ts';
-import { verifyVault } from '../../../src/vault/verify/verify.ts';
+import { NetworkName } from '#core/names.ts';
+import type { CaptureOrder } from '#core/ports.ts';
+import { type ManagedVolumeSnapshot, VOLUME_FACT } from '#core/sets/volumes.ts';
+import { resolveTrustedKeys } from '#vault/logs/trust.ts';
+import { recordResults } from '#vault/records/evidence.ts';
+import { toRetentionResults } from '#vault/retention/results.ts';
+import { applyRetention, planRetention } from '#vault/retention/retain.ts';
+import { acceptLoss } from '#vault/sets/accepted-losses.ts';
+import { takeInventory } from '#vault/sets/inventory.ts';
+import { placeUserHold } from '#vault/sets/user-holds.ts';
+import { verifyVault } from '#vault/verify/verify.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
 import {
   buildToyRun,

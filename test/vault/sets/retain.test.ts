@@ -1,8 +1,8 @@
 import { describe, expect, test } from '@jest/globals';
-import { toSlot } from '../../../src/core/time/schedule.ts';
-import { applyRetention, planRetention, RetentionRefused } from '../../../src/vault/retention/retain.ts';
-import { placeRetentionHold } from '../../../src/vault/sets/holds.ts';
-import { verifyVault } from '../../../src/vault/verify/verify.ts';
+import { toSlot } from '#core/time/schedule.ts';
+import { applyRetention, planRetention, RetentionRefused } from '#vault/retention/retain.ts';
+import { placeRetentionHold } from '#vault/sets/holds.ts';
+import { verifyVault } from '#vault/verify/verify.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
 import { buildToyRun, createToySteps, generateKeys, runToyBackup, toyProtocol } from '../../support/sets/toy-sets.ts';
 

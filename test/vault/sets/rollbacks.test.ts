@@ -1,13 +1,13 @@
 import { describe, expect, test } from '@jest/globals';
-import { NetworkName, NodeName, Sha256, toInstant } from '../../../src/core/names.ts';
-import type { RestoreEntry } from '../../../src/core/restore/restore-log.ts';
-import type { Run } from '../../../src/core/sets/run.ts';
-import { toSlot } from '../../../src/core/time/schedule.ts';
-import { readManifest } from '../../../src/vault/logs/manifests.ts';
-import { appendRestoreEntry } from '../../../src/vault/records/restores.ts';
-import { applyRetention, planRetention } from '../../../src/vault/retention/retain.ts';
-import { acceptOpenRollbacks, readOpenRollbacks } from '../../../src/vault/sets/rollbacks.ts';
-import { verifyVault } from '../../../src/vault/verify/verify.ts';
+import { NetworkName, NodeName, Sha256, toInstant } from '#core/names.ts';
+import type { RestoreEntry } from '#core/restore/restore-log.ts';
+import type { Run } from '#core/sets/run.ts';
+import { toSlot } from '#core/time/schedule.ts';
+import { readManifest } from '#vault/logs/manifests.ts';
+import { appendRestoreEntry } from '#vault/records/restores.ts';
+import { applyRetention, planRetention } from '#vault/retention/retain.ts';
+import { acceptOpenRollbacks, readOpenRollbacks } from '#vault/sets/rollbacks.ts';
+import { verifyVault } from '#vault/verify/verify.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
 import {
   buildReading,

@@ -1,13 +1,13 @@
 import { describe, expect, test } from '@jest/globals';
 import * as fc from 'fast-check';
-import { run as planWaves } from '../../../lambdas/plan-waves/run.ts';
-import { run as startCapture } from '../../../lambdas/start-capture/run.ts';
-import { Fence, Slot } from '../../../src/core/names.ts';
-import { StaleFence } from '../../../src/core/sets/slot.ts';
-import { getLeaseKey } from '../../../src/vault/layout/layout.ts';
-import { readAllSetsOrThrow } from '../../../src/vault/logs/manifests.ts';
-import { readLatestLease } from '../../../src/vault/records/leases.ts';
-import { verifyVault } from '../../../src/vault/verify/verify.ts';
+import { Fence, Slot } from '#core/names.ts';
+import { StaleFence } from '#core/sets/slot.ts';
+import { run as planWaves } from '#lambdas/plan-waves/run.ts';
+import { run as startCapture } from '#lambdas/start-capture/run.ts';
+import { getLeaseKey } from '#vault/layout/layout.ts';
+import { readAllSetsOrThrow } from '#vault/logs/manifests.ts';
+import { readLatestLease } from '#vault/records/leases.ts';
+import { verifyVault } from '#vault/verify/verify.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
 import { buildToyRun, createToySteps, generateKeys, runToyBackup, toyProtocol } from '../../support/sets/toy-sets.ts';
 

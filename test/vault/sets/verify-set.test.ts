@@ -1,11 +1,11 @@
 import { describe, expect, test } from '@jest/globals';
-import { toCanonicalBytes } from '../../../src/core/canonical.ts';
-import type { Manifest } from '../../../src/core/sets/manifest.ts';
-import type { EndReceipt } from '../../../src/core/sets/receipts.ts';
-import { sha256 } from '../../../src/io/crypto/digest.ts';
-import { getProtocol } from '../../../src/protocols/registry.ts';
-import { readManifest } from '../../../src/vault/logs/manifests.ts';
-import { verifyBackupContents, verifyReceiptContents } from '../../../src/vault/sets/verify-set.ts';
+import { toCanonicalBytes } from '#core/canonical.ts';
+import type { Manifest } from '#core/sets/manifest.ts';
+import type { EndReceipt } from '#core/sets/receipts.ts';
+import { sha256 } from '#io/crypto/digest.ts';
+import { getProtocol } from '#protocols/registry.ts';
+import { readManifest } from '#vault/logs/manifests.ts';
+import { verifyBackupContents, verifyReceiptContents } from '#vault/sets/verify-set.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
 import { buildReading, generateKeys, runToyBackup, toyProtocol } from '../../support/sets/toy-sets.ts';
 

@@ -1,10 +1,10 @@
 import { beforeEach, describe, expect, test } from '@jest/globals';
-import { run as finishCapture } from '../../../lambdas/finish-capture/run.ts';
-import { run as planWaves } from '../../../lambdas/plan-waves/run.ts';
-import { run as startCapture } from '../../../lambdas/start-capture/run.ts';
-import { evaluateInvariants, type InvariantInput, type Reading } from '../../../src/core/sets/positions.ts';
-import { verifySetContents } from '../../../src/vault/verify/deep.ts';
-import { verifyVault } from '../../../src/vault/verify/verify.ts';
+import { evaluateInvariants, type InvariantInput, type Reading } from '#core/sets/positions.ts';
+import { run as finishCapture } from '#lambdas/finish-capture/run.ts';
+import { run as planWaves } from '#lambdas/plan-waves/run.ts';
+import { run as startCapture } from '#lambdas/start-capture/run.ts';
+import { verifySetContents } from '#vault/verify/deep.ts';
+import { verifyVault } from '#vault/verify/verify.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
 import { buildReading, buildToyRun, createToySteps, generateKeys, toyProtocol } from '../../support/sets/toy-sets.ts';
 import { createSnapshotCaptures } from '../../support/snapshots/sets.ts';

@@ -4,18 +4,18 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Worker } from 'node:worker_threads';
 import { afterAll, beforeAll, describe, expect, jest, test } from '@jest/globals';
-import type { Artifact } from '../../../src/core/sets/receipts.ts';
-import type { ReadOptions, Vault } from '../../../src/core/vault.ts';
-import { createAgeDecryption, createAgeEncryption, generateAgeIdentity } from '../../../src/io/crypto/age.ts';
-import { noEncryption } from '../../../src/io/crypto/no-encryption.ts';
-import { createFolderVault } from '../../../src/local/folder/folder-vault.ts';
+import type { Artifact } from '#core/sets/receipts.ts';
+import type { ReadOptions, Vault } from '#core/vault.ts';
+import { createAgeDecryption, createAgeEncryption, generateAgeIdentity } from '#io/crypto/age.ts';
+import { noEncryption } from '#io/crypto/no-encryption.ts';
+import { createFolderVault } from '#local/folder/folder-vault.ts';
 import {
   ArtifactDamaged,
   IdentityNeeded,
   openDecodedArtifactStream,
   type StoreOptions,
   storeArtifact,
-} from '../../../src/vault/transfer/artifact.ts';
+} from '#vault/transfer/artifact.ts';
 import { collect, createSampleBytes, splitIntoChunks } from '../../support/bytes.ts';
 
 const plain: StoreOptions = { content: 'bytes', compress: 'none', encryption: noEncryption, context: {} };

@@ -1,12 +1,12 @@
 import { gzipSync } from 'node:zlib';
 import { describe, expect, test } from '@jest/globals';
-import { toCanonicalBytes } from '../../../src/core/canonical.ts';
-import type { Artifact, Encoding } from '../../../src/core/sets/receipts.ts';
-import type { Vault } from '../../../src/core/vault.ts';
-import { sha256 } from '../../../src/io/crypto/digest.ts';
-import { forwardVault } from '../../../src/vault/access/forward.ts';
-import { openDecodedArtifactStream } from '../../../src/vault/transfer/artifact.ts';
-import { verifyArtifactWithoutDecrypting } from '../../../src/vault/verify/verify-artifacts.ts';
+import { toCanonicalBytes } from '#core/canonical.ts';
+import type { Artifact, Encoding } from '#core/sets/receipts.ts';
+import type { Vault } from '#core/vault.ts';
+import { sha256 } from '#io/crypto/digest.ts';
+import { forwardVault } from '#vault/access/forward.ts';
+import { openDecodedArtifactStream } from '#vault/transfer/artifact.ts';
+import { verifyArtifactWithoutDecrypting } from '#vault/verify/verify-artifacts.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
 
 const PLAIN = Buffer.from('the rows of a ledger');

@@ -1,8 +1,8 @@
 import { randomBytes } from 'node:crypto';
 import { afterEach, beforeEach, expect, jest, test } from '@jest/globals';
-import { readAllBytes, toByteStream } from '../../../src/io/streams/chunks.ts';
-import { createRateLimit, limitVaultReads } from '../../../src/vault/transfer/rate-limit.ts';
-import type { ThrottleClock } from '../../../src/vault/transfer/throttle.ts';
+import { readAllBytes, toByteStream } from '#io/streams/chunks.ts';
+import { createRateLimit, limitVaultReads } from '#vault/transfer/rate-limit.ts';
+import type { ThrottleClock } from '#vault/transfer/throttle.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
 
 const RATE = 1000;

@@ -1,6 +1,6 @@
 import { describe, expect, test } from '@jest/globals';
 import * as fc from 'fast-check';
-import { throttleStream } from '../../../src/vault/transfer/throttle.ts';
+import { throttleStream } from '#vault/transfer/throttle.ts';
 import { splitIntoChunks } from '../../support/bytes.ts';
 
 /** A clock that moves only while somebody waits, or when told. */

@@ -1,17 +1,12 @@
 import { beforeAll, describe, expect, test } from '@jest/globals';
-import type { ChainManifest } from '../../../src/core/chain/chain.ts';
-import type { DeliveryReceipt } from '../../../src/core/members/delivery.ts';
-import type { ReadBack } from '../../../src/core/members/read-back.ts';
-import { getProtocol } from '../../../src/protocols/registry.ts';
-import {
-  getChainManifestKey,
-  getDeliveryReceiptKey,
-  getReadBackKey,
-  getTombstoneKey,
-} from '../../../src/vault/layout/layout.ts';
-import { putSigned } from '../../../src/vault/logs/documents.ts';
-import { verifyVaultUsingCheckpoints } from '../../../src/vault/verify/checkpoint.ts';
-import { type VerifyReport, verifyVault } from '../../../src/vault/verify/verify.ts';
+import type { ChainManifest } from '#core/chain/chain.ts';
+import type { DeliveryReceipt } from '#core/members/delivery.ts';
+import type { ReadBack } from '#core/members/read-back.ts';
+import { getProtocol } from '#protocols/registry.ts';
+import { getChainManifestKey, getDeliveryReceiptKey, getReadBackKey, getTombstoneKey } from '#vault/layout/layout.ts';
+import { putSigned } from '#vault/logs/documents.ts';
+import { verifyVaultUsingCheckpoints } from '#vault/verify/checkpoint.ts';
+import { type VerifyReport, verifyVault } from '#vault/verify/verify.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
 import { TimedVault } from '../../fakes/timed-vault.ts';
 import { createMemoryCheckpoints } from '../../support/checkpoints.ts';

@@ -1,8 +1,8 @@
 import { expect, test } from '@jest/globals';
-import type { Reading } from '../../../src/core/sets/positions.ts';
-import type { Protocol } from '../../../src/protocols/protocol.ts';
-import { verifySetContents } from '../../../src/vault/verify/deep.ts';
-import { verifyVault } from '../../../src/vault/verify/verify.ts';
+import type { Reading } from '#core/sets/positions.ts';
+import type { Protocol } from '#protocols/protocol.ts';
+import { verifySetContents } from '#vault/verify/deep.ts';
+import { verifyVault } from '#vault/verify/verify.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
 import { buildReading, generateKeys, healthy, runToyBackup, toyProtocol } from '../../support/sets/toy-sets.ts';
 

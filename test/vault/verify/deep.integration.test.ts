@@ -1,12 +1,12 @@
 import { describe, expect, test } from '@jest/globals';
-import { EnvelopeDamaged } from '../../../src/aws/kms/kms-envelope.ts';
-import type { Reading, Verdict } from '../../../src/core/sets/positions.ts';
-import type { Protocol } from '../../../src/protocols/protocol.ts';
-import { getProtocol as registered } from '../../../src/protocols/registry.ts';
-import { readManifest } from '../../../src/vault/logs/manifests.ts';
-import { verifyBackupContents } from '../../../src/vault/sets/verify-set.ts';
-import { verifySetContents } from '../../../src/vault/verify/deep.ts';
-import { verifyVault } from '../../../src/vault/verify/verify.ts';
+import { EnvelopeDamaged } from '#aws/kms/kms-envelope.ts';
+import type { Reading, Verdict } from '#core/sets/positions.ts';
+import type { Protocol } from '#protocols/protocol.ts';
+import { getProtocol as registered } from '#protocols/registry.ts';
+import { readManifest } from '#vault/logs/manifests.ts';
+import { verifyBackupContents } from '#vault/sets/verify-set.ts';
+import { verifySetContents } from '#vault/verify/deep.ts';
+import { verifyVault } from '#vault/verify/verify.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
 import { generateKeys, healthy, runToyBackup, toyProtocol } from '../../support/sets/toy-sets.ts';
 

@@ -1,11 +1,11 @@
 import { randomBytes } from 'node:crypto';
 import { Readable } from 'node:stream';
 import { expect, test } from '@jest/globals';
-import { type FileCheck, type Vault, VaultUnavailable } from '../../../src/core/vault.ts';
-import { createAgeDecryption, createAgeEncryption, generateAgeIdentity } from '../../../src/io/crypto/age.ts';
-import { forwardVault } from '../../../src/vault/access/forward.ts';
-import { openDecodedArtifactStream, storeArtifact } from '../../../src/vault/transfer/artifact.ts';
-import { toResultsByNode } from '../../../src/vault/verify/file-checks.ts';
+import { type FileCheck, type Vault, VaultUnavailable } from '#core/vault.ts';
+import { createAgeDecryption, createAgeEncryption, generateAgeIdentity } from '#io/crypto/age.ts';
+import { forwardVault } from '#vault/access/forward.ts';
+import { openDecodedArtifactStream, storeArtifact } from '#vault/transfer/artifact.ts';
+import { toResultsByNode } from '#vault/verify/file-checks.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
 import { buildToyRun, generateKeys, runToyBackup } from '../../support/sets/toy-sets.ts';
 

@@ -1,11 +1,11 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { beforeAll, describe, expect, test } from '@jest/globals';
-import { ChainManifest, ChainRecord } from '../../../src/core/chain/chain.ts';
-import { sha256 } from '../../../src/io/crypto/digest.ts';
-import { getProtocol } from '../../../src/protocols/registry.ts';
-import { getChainManifestKey } from '../../../src/vault/layout/layout.ts';
-import { putSigned, readDocument } from '../../../src/vault/logs/documents.ts';
-import { type VerifyReport, verifyVault } from '../../../src/vault/verify/verify.ts';
+import { ChainManifest, ChainRecord } from '#core/chain/chain.ts';
+import { sha256 } from '#io/crypto/digest.ts';
+import { getProtocol } from '#protocols/registry.ts';
+import { getChainManifestKey } from '#vault/layout/layout.ts';
+import { putSigned, readDocument } from '#vault/logs/documents.ts';
+import { type VerifyReport, verifyVault } from '#vault/verify/verify.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
 import { CHAIN_NODE, createHistoryFixture, type HistoryFixture } from '../../support/chain/toy-history.ts';
 import { buildBranch, extendChain } from '../../support/chain/toy-network.ts';

@@ -1,9 +1,9 @@
 import { beforeAll, expect, test } from '@jest/globals';
-import { NetworkName } from '../../../src/core/names.ts';
-import type { Manifest } from '../../../src/core/sets/manifest.ts';
-import { VOLUME_FACT } from '../../../src/core/sets/volumes.ts';
-import { getLightningKey, getManifestKey } from '../../../src/vault/layout/layout.ts';
-import { type VerifyOptions, verifyVault } from '../../../src/vault/verify/verify.ts';
+import { NetworkName } from '#core/names.ts';
+import type { Manifest } from '#core/sets/manifest.ts';
+import { VOLUME_FACT } from '#core/sets/volumes.ts';
+import { getLightningKey, getManifestKey } from '#vault/layout/layout.ts';
+import { type VerifyOptions, verifyVault } from '#vault/verify/verify.ts';
 import { TimedVault } from '../../fakes/timed-vault.ts';
 import { CHAIN_NODE, type HistoryFixture } from '../../support/chain/toy-history.ts';
 import { forgeDocument } from '../../support/forge.ts';

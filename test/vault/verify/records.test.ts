@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from '@jest/globals';
-import { toCanonicalBytes } from '../../../src/core/canonical.ts';
-import { getProtocol } from '../../../src/protocols/registry.ts';
-import { verifyVault } from '../../../src/vault/verify/verify.ts';
+import { toCanonicalBytes } from '#core/canonical.ts';
+import { getProtocol } from '#protocols/registry.ts';
+import { verifyVault } from '#vault/verify/verify.ts';
 import { type CommandFixture, createCommandFixture } from '../../support/command-fixture.ts';
 import { parseStoredJson } from '../../support/forge.ts';
 

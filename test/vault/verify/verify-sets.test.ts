@@ -1,15 +1,15 @@
 import { setImmediate } from 'node:timers/promises';
 import { expect, test } from '@jest/globals';
-import { NetworkName, NodeName } from '../../../src/core/names.ts';
-import type { Vault } from '../../../src/core/vault.ts';
-import { getWorstFindingStatus } from '../../../src/core/verify/proof.ts';
-import { forwardVault } from '../../../src/vault/access/forward.ts';
-import { getManifestKey } from '../../../src/vault/layout/layout.ts';
-import { initOrAssertVaultNetwork } from '../../../src/vault/logs/format.ts';
-import { resolveTrustedKeys } from '../../../src/vault/logs/trust.ts';
-import { type SetSelection, verifyStoredSets } from '../../../src/vault/sets/status.ts';
-import { withReadCache } from '../../../src/vault/verify/read-cache.ts';
-import { verifyVault } from '../../../src/vault/verify/verify.ts';
+import { NetworkName, NodeName } from '#core/names.ts';
+import type { Vault } from '#core/vault.ts';
+import { getWorstFindingStatus } from '#core/verify/proof.ts';
+import { forwardVault } from '#vault/access/forward.ts';
+import { getManifestKey } from '#vault/layout/layout.ts';
+import { initOrAssertVaultNetwork } from '#vault/logs/format.ts';
+import { resolveTrustedKeys } from '#vault/logs/trust.ts';
+import { type SetSelection, verifyStoredSets } from '#vault/sets/status.ts';
+import { withReadCache } from '#vault/verify/read-cache.ts';
+import { verifyVault } from '#vault/verify/verify.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
 import { generateKeys, runToyBackup, toyProtocol } from '../../support/sets/toy-sets.ts';
 

@@ -1,5 +1,5 @@
 import { describe, expect, test } from '@jest/globals';
-import { type VerifyReport, verifyVault } from '../../../src/vault/verify/verify.ts';
+import { type VerifyReport, verifyVault } from '#vault/verify/verify.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
 import { buildReading, generateKeys, type Keys, runToyBackup, toyProtocol } from '../../support/sets/toy-sets.ts';
 

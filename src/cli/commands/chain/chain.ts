@@ -1,8 +1,8 @@
 import { type Command, Option } from 'commander';
-import { UsageError } from '../../../features/shared/usage-error.ts';
-import { ChainFilesJson, toChainFilesJson } from '../../../features/verify/chain-files-json.ts';
-import { type ChainFilesRequest, verifyChainFiles } from '../../../features/verify/verify-chain-files.ts';
-import { HASH_RULES } from '../../../protocols/ethereum/blocks/hash-rules.ts';
+import { UsageError } from '#features/shared/usage-error.ts';
+import { ChainFilesJson, toChainFilesJson } from '#features/verify/chain-files-json.ts';
+import { type ChainFilesRequest, verifyChainFiles } from '#features/verify/verify-chain-files.ts';
+import { HASH_RULES } from '#protocols/ethereum/blocks/hash-rules.ts';
 import { createBaseContext } from '../../base-context.ts';
 import type { CliContext, CommandResult, HandlerFactory } from '../../command.ts';
 import { formatChainVerificationReport } from '../../render/chain/verify.ts';

@@ -1,6 +1,6 @@
 import type { Command } from 'commander';
-import { ImportedHistoryJson, toImportedHistoryJson } from '../../../features/backup/import/history-json.ts';
-import { importHistory } from '../../../features/backup/import/import-history.ts';
+import { ImportedHistoryJson, toImportedHistoryJson } from '#features/backup/import/history-json.ts';
+import { importHistory } from '#features/backup/import/import-history.ts';
 import type { CliContext, CommandResult, HandlerFactory } from '../../command.ts';
 import { loadContext } from '../../context.ts';
 import { formatChainBackupDetails, formatImportedHistory } from '../../render/chain/backup.ts';

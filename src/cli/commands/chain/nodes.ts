@@ -1,7 +1,7 @@
 import { type Command, InvalidArgumentError, Option } from 'commander';
-import { ChainSettings } from '../../../core/chain/settings.ts';
-import { listChainSchedules, setChainSchedule } from '../../../features/backup/chain/schedules.ts';
-import { ChainScheduleJson, ChainSchedulesJson } from '../../../features/backup/chain/schedules-json.ts';
+import { ChainSettings } from '#core/chain/settings.ts';
+import { listChainSchedules, setChainSchedule } from '#features/backup/chain/schedules.ts';
+import { ChainScheduleJson, ChainSchedulesJson } from '#features/backup/chain/schedules-json.ts';
 import type { CliContext, CommandResult, HandlerFactory } from '../../command.ts';
 import { loadContext } from '../../context.ts';
 import { formatChainSchedule, formatChainSchedules } from '../../render/chain/schedules.ts';

@@ -1,7 +1,7 @@
 import { type Command, Option } from 'commander';
-import { RESTORE_SOURCES } from '../../../features/lightning/restore/decide.ts';
-import { checkBeforeStart } from '../../../features/lightning/use-cases/check.ts';
-import { installPlugin } from '../../../features/lightning/use-cases/install.ts';
+import { RESTORE_SOURCES } from '#features/lightning/restore/decide.ts';
+import { checkBeforeStart } from '#features/lightning/use-cases/check.ts';
+import { installPlugin } from '#features/lightning/use-cases/install.ts';
 import {
   DatabaseRestoreJson,
   PluginSetupJson,
@@ -15,18 +15,18 @@ import {
   toShipJson,
   toSnapshotJson,
   toStartCheckJson,
-} from '../../../features/lightning/use-cases/json.ts';
+} from '#features/lightning/use-cases/json.ts';
 import {
   exportDatabaseForInspection,
   RecordsJson,
   type RecordsRequest,
-} from '../../../features/lightning/use-cases/records.ts';
-import { type ReplicaRequest, runReplica } from '../../../features/lightning/use-cases/replica.ts';
-import { type DatabaseRestoreRequest, restoreDatabase } from '../../../features/lightning/use-cases/restore.ts';
-import { type PluginSetupRequest, setUpPlugin } from '../../../features/lightning/use-cases/setup.ts';
-import { type ShipRequest, shipToVault } from '../../../features/lightning/use-cases/ship.ts';
-import { uploadStoppedNodeDatabase } from '../../../features/lightning/use-cases/snapshot.ts';
-import { queryReplicaHealth, type ReplicaHealth } from '../../../features/lightning/use-cases/status.ts';
+} from '#features/lightning/use-cases/records.ts';
+import { type ReplicaRequest, runReplica } from '#features/lightning/use-cases/replica.ts';
+import { type DatabaseRestoreRequest, restoreDatabase } from '#features/lightning/use-cases/restore.ts';
+import { type PluginSetupRequest, setUpPlugin } from '#features/lightning/use-cases/setup.ts';
+import { type ShipRequest, shipToVault } from '#features/lightning/use-cases/ship.ts';
+import { uploadStoppedNodeDatabase } from '#features/lightning/use-cases/snapshot.ts';
+import { queryReplicaHealth, type ReplicaHealth } from '#features/lightning/use-cases/status.ts';
 import { createBaseContext } from '../../base-context.ts';
 import type { CliContext, CommandResult, HandlerFactory } from '../../command.ts';
 import { IDENTITY_OPTION, VAULT_OPTION } from '../../options/options.ts';

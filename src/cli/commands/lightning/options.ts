@@ -1,7 +1,7 @@
 import { InvalidArgumentError } from 'commander';
-import type { ReplicaRequest } from '../../../features/lightning/use-cases/replica.ts';
-import type { PluginSetupRequest } from '../../../features/lightning/use-cases/setup.ts';
-import { parseSecondsOption } from '../../../protocols/schema/values.ts';
+import type { ReplicaRequest } from '#features/lightning/use-cases/replica.ts';
+import type { PluginSetupRequest } from '#features/lightning/use-cases/setup.ts';
+import { parseSecondsOption } from '#protocols/schema/values.ts';
 import { parseAmountOfTime } from '../../options/durations.ts';
 
 export const LIGHTNINGD_ARGUMENTS = ['[lightningd...]', 'after `--`: the arguments of lightningd'] as const;

@@ -1,6 +1,6 @@
 import type { Command } from 'commander';
-import { type DeliverRequest, runDelivery } from '../../../features/members/deliver.ts';
-import { DeliverJson, toDeliverJson } from '../../../features/members/json.ts';
+import { type DeliverRequest, runDelivery } from '#features/members/deliver.ts';
+import { DeliverJson, toDeliverJson } from '#features/members/json.ts';
 import type { CliContext, CommandResult, HandlerFactory } from '../../command.ts';
 import { loadContext } from '../../context.ts';
 import { formatDelivery } from '../../render/members/delivery.ts';

@@ -1,7 +1,7 @@
 import { type Command, Option } from 'commander';
-import { TEMPLATES, type TemplateKind } from '../../../core/members/format-template.ts';
-import { type MemberPolicy, MemberPolicyJson } from '../../../features/members/policy/json.ts';
-import { buildMemberTemplate, type PolicyRequest } from '../../../features/members/policy/policy.ts';
+import { TEMPLATES, type TemplateKind } from '#core/members/format-template.ts';
+import { type MemberPolicy, MemberPolicyJson } from '#features/members/policy/json.ts';
+import { buildMemberTemplate, type PolicyRequest } from '#features/members/policy/policy.ts';
 import type { CliContext, CommandResult, HandlerFactory } from '../../command.ts';
 import { loadContext } from '../../context.ts';
 import { parseAmountOfTime } from '../../options/durations.ts';

@@ -1,5 +1,5 @@
 import type { Command } from 'commander';
-import { AcceptNoPruningJson, acceptNoPruning } from '../../../features/restore/records/accept-no-pruning.ts';
+import { AcceptNoPruningJson, acceptNoPruning } from '#features/restore/records/accept-no-pruning.ts';
 import type { CliContext, CommandResult, HandlerFactory } from '../../command.ts';
 import { loadContext } from '../../context.ts';
 

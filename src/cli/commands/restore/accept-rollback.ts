@@ -1,6 +1,6 @@
 import type { Command } from 'commander';
-import { formatPositionDrop } from '../../../core/sets/rollback.ts';
-import { AcceptRollbackJson, acceptRollback } from '../../../features/restore/records/accept-rollback.ts';
+import { formatPositionDrop } from '#core/sets/rollback.ts';
+import { AcceptRollbackJson, acceptRollback } from '#features/restore/records/accept-rollback.ts';
 import type { CliContext, CommandResult, HandlerFactory } from '../../command.ts';
 import { loadContext } from '../../context.ts';
 

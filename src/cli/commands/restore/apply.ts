@@ -1,21 +1,17 @@
 import { type Command, Option } from 'commander';
-import { ConfigMissing } from '../../../config/missing.ts';
-import { Sha256 } from '../../../core/names.ts';
-import { CHAIN_HAZARDS } from '../../../core/restore/chain-plan.ts';
-import { OTHER_DATABASES } from '../../../core/restore/neighbors.ts';
-import {
-  applyRestoreByItself,
-  assertChoiceMatchesPlan,
-  readPlanToApply,
-} from '../../../features/restore/apply/apply.ts';
-import { ApplyJson, toApplyJson } from '../../../features/restore/apply/json.ts';
-import type { ApplyResult } from '../../../features/restore/contracts/results.ts';
-import type { ApplyRequest } from '../../../features/restore/contracts/target.ts';
-import { isOwnPlan } from '../../../features/restore/ledgers/ledgers.ts';
-import { fetchLastPlan } from '../../../features/restore/run/plans.ts';
-import { LOCKED_OUT } from '../../../features/restore/shared/errors.ts';
-import { LOW_DISK } from '../../../features/restore/shared/room.ts';
-import { createVaultContext, type VaultAccess, type VaultContext } from '../../../features/shared/context.ts';
+import { ConfigMissing } from '#config/missing.ts';
+import { Sha256 } from '#core/names.ts';
+import { CHAIN_HAZARDS } from '#core/restore/chain-plan.ts';
+import { OTHER_DATABASES } from '#core/restore/neighbors.ts';
+import { applyRestoreByItself, assertChoiceMatchesPlan, readPlanToApply } from '#features/restore/apply/apply.ts';
+import { ApplyJson, toApplyJson } from '#features/restore/apply/json.ts';
+import type { ApplyResult } from '#features/restore/contracts/results.ts';
+import type { ApplyRequest } from '#features/restore/contracts/target.ts';
+import { isOwnPlan } from '#features/restore/ledgers/ledgers.ts';
+import { fetchLastPlan } from '#features/restore/run/plans.ts';
+import { LOCKED_OUT } from '#features/restore/shared/errors.ts';
+import { LOW_DISK } from '#features/restore/shared/room.ts';
+import { createVaultContext, type VaultAccess, type VaultContext } from '#features/shared/context.ts';
 import { createBaseContext } from '../../base-context.ts';
 import type { CliContext, CommandResult, HandlerFactory } from '../../command.ts';
 import { JOBS_OPTION } from '../../options/options.ts';

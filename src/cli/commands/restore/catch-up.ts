@@ -1,7 +1,7 @@
 import { type Command, Option } from 'commander';
-import { AcceptedLossJson, acceptVaultLoss } from '../../../features/restore/apply/accept-loss.ts';
-import { CatchUpJson, type CatchUpRequest, catchUpVault } from '../../../features/restore/apply/catch-up.ts';
-import type { VaultAccess } from '../../../features/shared/context.ts';
+import { AcceptedLossJson, acceptVaultLoss } from '#features/restore/apply/accept-loss.ts';
+import { CatchUpJson, type CatchUpRequest, catchUpVault } from '#features/restore/apply/catch-up.ts';
+import type { VaultAccess } from '#features/shared/context.ts';
 import type { CliContext, CommandResult, HandlerFactory } from '../../command.ts';
 import { loadContext } from '../../context.ts';
 import { getExitCode, pickWorstExitCode } from '../../exit-codes.ts';

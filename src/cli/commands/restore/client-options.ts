@@ -1,6 +1,6 @@
 import { Option } from 'commander';
-import type { RestorePlanRequest } from '../../../features/restore/contracts/request.ts';
-import { CLIENTS } from '../../../protocols/ethereum/clients.ts';
+import type { RestorePlanRequest } from '#features/restore/contracts/request.ts';
+import { CLIENTS } from '#protocols/ethereum/clients.ts';
 
 export const CLIENT_OPTION = new Option('--client <client>', 'for a chain: the client to restore into').choices(
   CLIENTS,

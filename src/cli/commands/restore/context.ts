@@ -1,5 +1,5 @@
-import { readThroughOpenFill } from '../../../features/restore/records/fills.ts';
-import type { Context, VaultAccess, VaultContext } from '../../../features/shared/context.ts';
+import { readThroughOpenFill } from '#features/restore/records/fills.ts';
+import type { Context, VaultAccess, VaultContext } from '#features/shared/context.ts';
 import type { CliContext } from '../../command.ts';
 import { loadContext, loadVaultContext } from '../../context.ts';
 

@@ -1,10 +1,10 @@
 import { type Command, InvalidArgumentError } from 'commander';
-import { MAX_COPY_SECONDS } from '../../../core/restore/database-copy.ts';
-import { type CopyRequest, copyBackup, RestoreCopyJson } from '../../../features/restore/kinds/rds/copy/copy.ts';
-import { assertSetBelongsToNode } from '../../../features/restore/survey/choose-set.ts';
-import type { VaultAccess } from '../../../features/shared/context.ts';
-import { UsageError } from '../../../features/shared/usage-error.ts';
-import { Seconds } from '../../../protocols/schema/values.ts';
+import { MAX_COPY_SECONDS } from '#core/restore/database-copy.ts';
+import { type CopyRequest, copyBackup, RestoreCopyJson } from '#features/restore/kinds/rds/copy/copy.ts';
+import { assertSetBelongsToNode } from '#features/restore/survey/choose-set.ts';
+import type { VaultAccess } from '#features/shared/context.ts';
+import { UsageError } from '#features/shared/usage-error.ts';
+import { Seconds } from '#protocols/schema/values.ts';
 import type { CliContext, CommandResult, HandlerFactory } from '../../command.ts';
 import { parseDuration } from '../../options/durations.ts';
 import { formatCopy } from '../../render/restore/copy.ts';

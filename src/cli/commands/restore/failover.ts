@@ -1,8 +1,8 @@
 import type { Command } from 'commander';
-import { type FailoverRequest, planFailover } from '../../../features/restore/failover/failover.ts';
-import { FailoverJson, toFailoverJson } from '../../../features/restore/failover/json.ts';
-import { createFenceStatement } from '../../../features/restore/shared/fence-statement.ts';
-import { UsageError } from '../../../features/shared/usage-error.ts';
+import { type FailoverRequest, planFailover } from '#features/restore/failover/failover.ts';
+import { FailoverJson, toFailoverJson } from '#features/restore/failover/json.ts';
+import { createFenceStatement } from '#features/restore/shared/fence-statement.ts';
+import { UsageError } from '#features/shared/usage-error.ts';
 import type { CliContext, CommandResult, HandlerFactory } from '../../command.ts';
 import { loadContext } from '../../context.ts';
 import { formatFailoverPlan } from '../../render/restore/failover.ts';

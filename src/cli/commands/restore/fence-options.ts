@@ -1,5 +1,5 @@
 import { type Command, Option } from 'commander';
-import type { FenceConfirmation } from '../../../features/restore/shared/fence-statement.ts';
+import type { FenceConfirmation } from '#features/restore/shared/fence-statement.ts';
 
 export interface FenceFlags {
   readonly fenced?: boolean;

@@ -1,10 +1,6 @@
 import type { Command } from 'commander';
-import {
-  RestoredKeyJson,
-  type RestoreKeyRequest,
-  restoreKey,
-} from '../../../features/restore/ledgers/chain/restore-key.ts';
-import type { VaultAccess } from '../../../features/shared/context.ts';
+import { RestoredKeyJson, type RestoreKeyRequest, restoreKey } from '#features/restore/ledgers/chain/restore-key.ts';
+import type { VaultAccess } from '#features/shared/context.ts';
 import type { CliContext, CommandResult, HandlerFactory } from '../../command.ts';
 import { formatRestoredKey } from '../../render/restore/key.ts';
 import { loadRestoreVaultContext } from './context.ts';

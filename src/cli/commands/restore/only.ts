@@ -1,10 +1,10 @@
 import type { Command } from 'commander';
-import { NodeName } from '../../../core/names.ts';
-import { ExtractJson, extractComponent } from '../../../features/restore/kinds/file/extract.ts';
-import { assertSetBelongsToNode } from '../../../features/restore/survey/choose-set.ts';
-import { type ComponentSource } from '../../../features/restore/survey/open-component.ts';
-import type { VaultAccess } from '../../../features/shared/context.ts';
-import { UsageError, warnOfIgnoredOptions } from '../../../features/shared/usage-error.ts';
+import { NodeName } from '#core/names.ts';
+import { ExtractJson, extractComponent } from '#features/restore/kinds/file/extract.ts';
+import { assertSetBelongsToNode } from '#features/restore/survey/choose-set.ts';
+import { type ComponentSource } from '#features/restore/survey/open-component.ts';
+import type { VaultAccess } from '#features/shared/context.ts';
+import { UsageError, warnOfIgnoredOptions } from '#features/shared/usage-error.ts';
 import type { CliContext, CommandResult, HandlerFactory } from '../../command.ts';
 import { IDENTITY_OPTION, NO_RECORD_OPTION, PUBLIC_KEY_OPTION, VAULT_OPTION } from '../../options/options.ts';
 import { formatExtractedComponent, formatPipedComponent } from '../../render/restore/only.ts';

@@ -1,5 +1,5 @@
 import { type Command, Option } from 'commander';
-import { UsageError } from '../../../features/shared/usage-error.ts';
+import { UsageError } from '#features/shared/usage-error.ts';
 import type { HandlerFactory } from '../../command.ts';
 import { listOwnOptions } from '../../help/help.ts';
 import { shortenHelp } from '../../help/short-help.ts';

@@ -1,30 +1,30 @@
 import type { Command } from 'commander';
-import { Sha256 } from '../../../core/names.ts';
-import { findCopyName } from '../../../core/restore/copy-names.ts';
-import { dropNamedLeftoverDatabases, RemoveJson } from '../../../features/restore/apply/remove.ts';
-import { removeCopies, requireCopies } from '../../../features/restore/kinds/rds/copy/remove.ts';
+import { Sha256 } from '#core/names.ts';
+import { findCopyName } from '#core/restore/copy-names.ts';
+import { dropNamedLeftoverDatabases, RemoveJson } from '#features/restore/apply/remove.ts';
+import { removeCopies, requireCopies } from '#features/restore/kinds/rds/copy/remove.ts';
 import {
   DeduplicationJson,
   type DeduplicationRequest,
   toDeduplicationJson,
   waitUntilDeduplicationWorks,
-} from '../../../features/restore/ledgers/canton/await-dedup.ts';
+} from '#features/restore/ledgers/canton/await-dedup.ts';
 import {
   RestoredUsersJson,
   type RestoreUsersRequest,
   restoreUsers,
   toRestoredUsersJson,
-} from '../../../features/restore/ledgers/canton/users.ts';
-import { ApprovalJson, approveRestore, readPlanToApprove } from '../../../features/restore/plan/approve.ts';
+} from '#features/restore/ledgers/canton/users.ts';
+import { ApprovalJson, approveRestore, readPlanToApprove } from '#features/restore/plan/approve.ts';
 import {
   type ResumeBackupsRequest,
   ResumedBackupsJson,
   toResumedBackupsJson,
   unblockBackupsAfterRestore,
-} from '../../../features/restore/run/resume.ts';
-import { readStoredNodePlans } from '../../../features/restore/run/workflow/stored-plans.ts';
-import { assertSetBelongsToNode } from '../../../features/restore/survey/choose-set.ts';
-import type { VaultAccess } from '../../../features/shared/context.ts';
+} from '#features/restore/run/resume.ts';
+import { readStoredNodePlans } from '#features/restore/run/workflow/stored-plans.ts';
+import { assertSetBelongsToNode } from '#features/restore/survey/choose-set.ts';
+import type { VaultAccess } from '#features/shared/context.ts';
 import { createBaseContext } from '../../base-context.ts';
 import type { CliContext, CommandResult, HandlerFactory } from '../../command.ts';
 import { loadContext } from '../../context.ts';

@@ -1,10 +1,6 @@
-import {
-  RecoveryWorkflowJson,
-  runInWorkflow,
-  type WorkflowRequest,
-} from '../../../features/restore/run/workflow/client.ts';
-import type { FenceConfirmation } from '../../../features/restore/shared/fence-statement.ts';
-import type { Context } from '../../../features/shared/context.ts';
+import { RecoveryWorkflowJson, runInWorkflow, type WorkflowRequest } from '#features/restore/run/workflow/client.ts';
+import type { FenceConfirmation } from '#features/restore/shared/fence-statement.ts';
+import type { Context } from '#features/shared/context.ts';
 import type { CliContext, CommandResult } from '../../command.ts';
 import { formatWorkflowPlan, formatWorkflowResult } from '../../render/restore/workflow.ts';
 

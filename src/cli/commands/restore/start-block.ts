@@ -5,7 +5,7 @@ import {
   BlockReleaseJson,
   formatBlockManifest,
   releaseStartBlock,
-} from '../../../features/restore/run/start-block.ts';
+} from '#features/restore/run/start-block.ts';
 import type { CliContext, CommandResult, HandlerFactory } from '../../command.ts';
 import { loadContext } from '../../context.ts';
 

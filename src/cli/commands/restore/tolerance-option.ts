@@ -1,5 +1,5 @@
-import { UsageError } from '../../../features/shared/usage-error.ts';
-import { SecondsOrZero } from '../../../protocols/schema/values.ts';
+import { UsageError } from '#features/shared/usage-error.ts';
+import { SecondsOrZero } from '#protocols/schema/values.ts';
 
 export const TOLERANCE_OPTION = [
   '--tolerance <duration>',

@@ -1,10 +1,10 @@
 import { type Command, Option } from 'commander';
-import { Reason } from '../../../core/sets/manifest.ts';
-import { hasLocalRetention } from '../../../features/backup/back-up-node.ts';
-import { NodeBackupJson, toNodeBackupJson } from '../../../features/backup/json.ts';
-import type { CaptureOptions, SetBackupStatus } from '../../../features/backup/sets/backup.ts';
-import { backUpAfterMakingRoom } from '../../../features/prune/make-room.ts';
-import { parseSlot } from '../../../features/shared/nodes.ts';
+import { Reason } from '#core/sets/manifest.ts';
+import { hasLocalRetention } from '#features/backup/back-up-node.ts';
+import { NodeBackupJson, toNodeBackupJson } from '#features/backup/json.ts';
+import type { CaptureOptions, SetBackupStatus } from '#features/backup/sets/backup.ts';
+import { backUpAfterMakingRoom } from '#features/prune/make-room.ts';
+import { parseSlot } from '#features/shared/nodes.ts';
 import type { CliContext, CommandResult, HandlerFactory } from '../../command.ts';
 import { loadContext } from '../../context.ts';
 import type { ExitCode } from '../../exit-codes.ts';

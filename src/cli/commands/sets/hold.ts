@@ -6,8 +6,8 @@ import {
   type HoldRequest,
   holdBackup,
   releaseHolds,
-} from '../../../features/prune/hold.ts';
-import { UsageError } from '../../../features/shared/usage-error.ts';
+} from '#features/prune/hold.ts';
+import { UsageError } from '#features/shared/usage-error.ts';
 import type { CliContext, CommandResult, HandlerFactory } from '../../command.ts';
 import { loadContext } from '../../context.ts';
 import { formatHold, formatRelease, formatReleaseEffects } from '../../render/sets/hold.ts';

@@ -1,7 +1,7 @@
 import type { Command } from 'commander';
-import type { DumpFile } from '../../../features/backup/import/dump-files.ts';
-import { type ImportDumpsRequest, importDumps } from '../../../features/backup/import/import-dumps.ts';
-import { SetBackupJson, toSetBackupJson } from '../../../features/backup/sets/json.ts';
+import type { DumpFile } from '#features/backup/import/dump-files.ts';
+import { type ImportDumpsRequest, importDumps } from '#features/backup/import/import-dumps.ts';
+import { SetBackupJson, toSetBackupJson } from '#features/backup/sets/json.ts';
 import type { CliContext, CommandResult, HandlerFactory } from '../../command.ts';
 import { loadContext } from '../../context.ts';
 import { formatSetBackup, formatSetBackupDetails } from '../../render/sets/backup.ts';

@@ -1,10 +1,10 @@
 import { type Command, InvalidArgumentError } from 'commander';
-import { parseConfigWithPlaceholderVault } from '../../../config/for-deployment.ts';
-import { loadConfig } from '../../../features/shared/config.ts';
-import { createContext } from '../../../features/shared/context.ts';
-import { BackupPlanJson, toBackupPlanJson } from '../../../features/status/plan/json.ts';
-import { type BackupPlanRequest, hasFailingNode, planBackups } from '../../../features/status/plan/plan.ts';
-import { Bytes } from '../../../protocols/schema/values.ts';
+import { parseConfigWithPlaceholderVault } from '#config/for-deployment.ts';
+import { loadConfig } from '#features/shared/config.ts';
+import { createContext } from '#features/shared/context.ts';
+import { BackupPlanJson, toBackupPlanJson } from '#features/status/plan/json.ts';
+import { type BackupPlanRequest, hasFailingNode, planBackups } from '#features/status/plan/plan.ts';
+import { Bytes } from '#protocols/schema/values.ts';
 import { createBaseContext } from '../../base-context.ts';
 import type { CliContext, CommandResult, HandlerFactory } from '../../command.ts';
 import { formatBackupPlan } from '../../render/sets/plan.ts';

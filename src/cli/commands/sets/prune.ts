@@ -1,13 +1,7 @@
 import { type Command, Option } from 'commander';
-import { type ForgetRequest, forgetBackups } from '../../../features/prune/forget.ts';
-import {
-  PruneJson,
-  type PruneRequest,
-  type PruneResult,
-  pruneBackups,
-  toPruneJson,
-} from '../../../features/prune/prune.ts';
-import { UsageError } from '../../../features/shared/usage-error.ts';
+import { type ForgetRequest, forgetBackups } from '#features/prune/forget.ts';
+import { PruneJson, type PruneRequest, type PruneResult, pruneBackups, toPruneJson } from '#features/prune/prune.ts';
+import { UsageError } from '#features/shared/usage-error.ts';
 import type { CliContext, CommandResult, HandlerFactory } from '../../command.ts';
 import { loadContext } from '../../context.ts';
 import { getExitCode, pickWorstExitCode } from '../../exit-codes.ts';

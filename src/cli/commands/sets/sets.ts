@@ -1,8 +1,8 @@
 import type { Command } from 'commander';
-import type { VaultAccess } from '../../../features/shared/context.ts';
-import { listChainBackups } from '../../../features/status/history/backups.ts';
-import { SetListJson, toSetListJson } from '../../../features/status/sets/json.ts';
-import { isColdSet, isDataGone, listVaultSets, type SetList } from '../../../features/status/sets/list.ts';
+import type { VaultAccess } from '#features/shared/context.ts';
+import { listChainBackups } from '#features/status/history/backups.ts';
+import { SetListJson, toSetListJson } from '#features/status/sets/json.ts';
+import { isColdSet, isDataGone, listVaultSets, type SetList } from '#features/status/sets/list.ts';
 import type { CliContext, CommandResult, HandlerFactory } from '../../command.ts';
 import { loadVaultContext } from '../../context.ts';
 import { getExitCode, KIND_EXIT_CODES, pickWorstExitCode } from '../../exit-codes.ts';

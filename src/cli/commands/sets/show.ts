@@ -1,14 +1,14 @@
 import type { Command } from 'commander';
-import { assertSetBelongsToNode } from '../../../features/restore/survey/choose-set.ts';
-import type { VaultAccess } from '../../../features/shared/context.ts';
-import { findChainBackupDetails } from '../../../features/status/sets/chain-details.ts';
-import { readSetDetails } from '../../../features/status/sets/details.ts';
+import { assertSetBelongsToNode } from '#features/restore/survey/choose-set.ts';
+import type { VaultAccess } from '#features/shared/context.ts';
+import { findChainBackupDetails } from '#features/status/sets/chain-details.ts';
+import { readSetDetails } from '#features/status/sets/details.ts';
 import {
   ChainBackupDetailsJson,
   SetDetailsJson,
   toChainBackupDetailsJson,
   toSetDetailsJson,
-} from '../../../features/status/sets/json.ts';
+} from '#features/status/sets/json.ts';
 import type { CliContext, CommandResult, HandlerFactory } from '../../command.ts';
 import { loadVaultContext } from '../../context.ts';
 import { PUBLIC_KEY_OPTION, VAULT_OPTION } from '../../options/options.ts';

@@ -1,4 +1,4 @@
-import type { SignatureStatus } from '../../../features/status/sets/signatures.ts';
+import type { SignatureStatus } from '#features/status/sets/signatures.ts';
 import type { ExitCode } from '../../exit-codes.ts';
 
 const EXITS: Readonly<Record<SignatureStatus, ExitCode>> = { good: 0, wrong: 1, missing: 1, untrusted: 3 };

@@ -1,7 +1,7 @@
 import pLimit from 'p-limit';
-import { fetchStackConfig } from '../../../features/shared/aws/stack-config.ts';
-import { getErrorKind } from '../../../features/shared/errors/describe-error.ts';
-import { StacksStatusJson } from '../../../features/status/network/stacks-json.ts';
+import { fetchStackConfig } from '#features/shared/aws/stack-config.ts';
+import { getErrorKind } from '#features/shared/errors/describe-error.ts';
+import { StacksStatusJson } from '#features/status/network/stacks-json.ts';
 import type { CliContext, CommandResult } from '../../command.ts';
 import { getExitCode, pickWorstExitCode } from '../../exit-codes.ts';
 import { createAdviceRenderer } from '../../render/advice.ts';

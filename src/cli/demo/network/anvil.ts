@@ -1,9 +1,9 @@
 import { createRequire } from 'node:module';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { defineError, getErrorCode, LedgerholdError } from '../../../core/errors.ts';
-import { createGuardedHttp } from '../../../io/http/http.ts';
-import { createJsonRpcClient } from '../../../io/http/json-rpc.ts';
-import { type SupervisedProgram, startSupervisedProgram } from '../../../io/process/supervised-program.ts';
+import { defineError, getErrorCode, LedgerholdError } from '#core/errors.ts';
+import { createGuardedHttp } from '#io/http/http.ts';
+import { createJsonRpcClient } from '#io/http/json-rpc.ts';
+import { type SupervisedProgram, startSupervisedProgram } from '#io/process/supervised-program.ts';
 
 /** A node of the demo's chain did not start, or a call to it failed. */
 export const DemoNodeFailed = defineError('DemoNodeFailed', 'external', (what: string, options?: ErrorOptions) => [

@@ -1,5 +1,5 @@
 import { writeFile } from 'node:fs/promises';
-import { reserveFreePorts } from '../../../io/process/supervised-program.ts';
+import { reserveFreePorts } from '#io/process/supervised-program.ts';
 import { type Anvil, DemoNodeFailed, startAnvil } from './anvil.ts';
 
 interface DemoChainOptions {

@@ -1,7 +1,7 @@
 import type { PGlite } from '@electric-sql/pglite';
 import pg from 'pg';
-import { importPglite } from '../../../io/postgres/dumps/pglite-dump.ts';
-import { startThrowawayPostgres, type ThrowawayPostgres } from '../../../io/postgres/servers/server.ts';
+import { importPglite } from '#io/postgres/dumps/pglite-dump.ts';
+import { startThrowawayPostgres, type ThrowawayPostgres } from '#io/postgres/servers/server.ts';
 import type { DemoDatabases, Sql } from './databases.ts';
 
 /** Both databases on a temporary PostgreSQL server. */

@@ -1,10 +1,10 @@
-import { type ChainRecord, FILES_PER_RUN } from '../../../core/chain/chain.ts';
-import { formatBytes } from '../../../core/text/format-bytes.ts';
-import { formatCount } from '../../../core/text/format-count.ts';
-import type { ChainBackupOutcome } from '../../../features/backup/chain/backup.ts';
-import type { ImportedHistory } from '../../../features/backup/import/import-history.ts';
-import type { SetBackup } from '../../../features/backup/sets/backup.ts';
-import { formatTable } from '../../../features/shared/format.ts';
+import { type ChainRecord, FILES_PER_RUN } from '#core/chain/chain.ts';
+import { formatBytes } from '#core/text/format-bytes.ts';
+import { formatCount } from '#core/text/format-count.ts';
+import type { ChainBackupOutcome } from '#features/backup/chain/backup.ts';
+import type { ImportedHistory } from '#features/backup/import/import-history.ts';
+import type { SetBackup } from '#features/backup/sets/backup.ts';
+import { formatTable } from '#features/shared/format.ts';
 import type { RenderAdvice } from '../../command.ts';
 
 /** The first line of a backup's result, for sets and chains alike. */

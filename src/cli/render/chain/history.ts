@@ -1,8 +1,8 @@
-import { formatBytes } from '../../../core/text/format-bytes.ts';
-import { formatCount } from '../../../core/text/format-count.ts';
-import { formatTable } from '../../../features/shared/format.ts';
-import type { ChainBackups } from '../../../features/status/history/backups.ts';
-import type { ChainHistory } from '../../../features/status/history/history.ts';
+import { formatBytes } from '#core/text/format-bytes.ts';
+import { formatCount } from '#core/text/format-count.ts';
+import { formatTable } from '#features/shared/format.ts';
+import type { ChainBackups } from '#features/status/history/backups.ts';
+import type { ChainHistory } from '#features/status/history/history.ts';
 import type { RenderAdvice, Span } from '../../command.ts';
 import type { BackupRow, BackupTable } from '../sets/backup-table.ts';
 import { COLD_NOTE } from '../sets/sets.ts';

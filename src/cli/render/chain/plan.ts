@@ -1,6 +1,6 @@
-import { formatCount } from '../../../core/text/format-count.ts';
-import { formatSeconds, formatTable } from '../../../features/shared/format.ts';
-import type { ChainBackupPlan } from '../../../features/status/plan/plan.ts';
+import { formatCount } from '#core/text/format-count.ts';
+import { formatSeconds, formatTable } from '#features/shared/format.ts';
+import type { ChainBackupPlan } from '#features/status/plan/plan.ts';
 
 export function formatChainPlan({
   node,

@@ -1,5 +1,5 @@
-import { formatCount } from '../../../core/text/format-count.ts';
-import type { ChainSchedule, ChainSchedules } from '../../../features/backup/chain/schedules-json.ts';
+import { formatCount } from '#core/text/format-count.ts';
+import type { ChainSchedule, ChainSchedules } from '#features/backup/chain/schedules-json.ts';
 
 export const formatChainSchedules = ({ nodes }: ChainSchedules): string[] =>
   nodes.length === 0 ? ['The config has no Ethereum chain.'] : nodes.map(formatChainSchedule);

@@ -1,10 +1,10 @@
-import { FILES_PER_RUN } from '../../../core/chain/chain.ts';
-import { describeBacklog, describeReplacedFinalBlocks } from '../../../core/chain/observations.ts';
-import { describeRecoveryTime } from '../../../core/chain/recovery-time.ts';
-import { formatBytes } from '../../../core/text/format-bytes.ts';
-import { formatCount } from '../../../core/text/format-count.ts';
-import { formatSeconds, formatTimeAgo } from '../../../features/shared/format.ts';
-import type { ChainStatus } from '../../../features/status/network/chain-status.ts';
+import { FILES_PER_RUN } from '#core/chain/chain.ts';
+import { describeBacklog, describeReplacedFinalBlocks } from '#core/chain/observations.ts';
+import { describeRecoveryTime } from '#core/chain/recovery-time.ts';
+import { formatBytes } from '#core/text/format-bytes.ts';
+import { formatCount } from '#core/text/format-count.ts';
+import { formatSeconds, formatTimeAgo } from '#features/shared/format.ts';
+import type { ChainStatus } from '#features/status/network/chain-status.ts';
 import type { RenderAdvice } from '../../command.ts';
 import {
   buildDrillRows,

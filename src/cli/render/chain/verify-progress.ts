@@ -1,7 +1,7 @@
 import { basename } from 'node:path';
-import { formatBytes } from '../../../core/text/format-bytes.ts';
-import { formatCount } from '../../../core/text/format-count.ts';
-import type { TrackFiles } from '../../../features/verify/threads.ts';
+import { formatBytes } from '#core/text/format-bytes.ts';
+import { formatCount } from '#core/text/format-count.ts';
+import type { TrackFiles } from '#features/verify/threads.ts';
 import type { CliContext } from '../../command.ts';
 
 /** Shows the progress of each chain file. Without `--verbose`, several files share one line. */

@@ -1,9 +1,9 @@
-import { formatBytes } from '../../../core/text/format-bytes.ts';
-import { formatCount } from '../../../core/text/format-count.ts';
-import { formatTable } from '../../../features/shared/format.ts';
-import { describeCommittedRanges } from '../../../features/verify/committed-ranges.ts';
-import type { ChainFilesResult, VerifiedChainFile } from '../../../features/verify/verify-chain-files.ts';
-import type { ChainProblem, FirstBlock } from '../../../protocols/ethereum/report.ts';
+import { formatBytes } from '#core/text/format-bytes.ts';
+import { formatCount } from '#core/text/format-count.ts';
+import { formatTable } from '#features/shared/format.ts';
+import { describeCommittedRanges } from '#features/verify/committed-ranges.ts';
+import type { ChainFilesResult, VerifiedChainFile } from '#features/verify/verify-chain-files.ts';
+import type { ChainProblem, FirstBlock } from '#protocols/ethereum/report.ts';
 
 const formatBlockCount = (count: number): string => formatCount(count, 'block');
 

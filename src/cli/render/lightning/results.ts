@@ -1,11 +1,11 @@
-import { quoteShellPath } from '../../../core/text/shell-quote.ts';
-import { OLD_TABLE_PREFIX } from '../../../features/lightning/restore/readable.ts';
-import type { StartCheck } from '../../../features/lightning/use-cases/check.ts';
-import type { DatabaseRestore, ShipResult } from '../../../features/lightning/use-cases/json.ts';
-import { formatLightningdArgsSuffix } from '../../../features/lightning/use-cases/local-node.ts';
-import type { ExportedRecords } from '../../../features/lightning/use-cases/records.ts';
-import type { PluginSetup } from '../../../features/lightning/use-cases/setup.ts';
-import type { UploadedSnapshot } from '../../../features/lightning/use-cases/snapshot.ts';
+import { quoteShellPath } from '#core/text/shell-quote.ts';
+import { OLD_TABLE_PREFIX } from '#features/lightning/restore/readable.ts';
+import type { StartCheck } from '#features/lightning/use-cases/check.ts';
+import type { DatabaseRestore, ShipResult } from '#features/lightning/use-cases/json.ts';
+import { formatLightningdArgsSuffix } from '#features/lightning/use-cases/local-node.ts';
+import type { ExportedRecords } from '#features/lightning/use-cases/records.ts';
+import type { PluginSetup } from '#features/lightning/use-cases/setup.ts';
+import type { UploadedSnapshot } from '#features/lightning/use-cases/snapshot.ts';
 
 export const formatSetupNextSteps = ({ file, steps }: PluginSetup): string[] => [
   `Wrote ${file}. Next steps:`,

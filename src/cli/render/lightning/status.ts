@@ -1,7 +1,7 @@
-import { formatBytes } from '../../../core/text/format-bytes.ts';
-import type { ReplicaStatus } from '../../../features/lightning/ports.ts';
-import { formatLightningdArgsSuffix } from '../../../features/lightning/use-cases/local-node.ts';
-import type { ReplicaHealth } from '../../../features/lightning/use-cases/status.ts';
+import { formatBytes } from '#core/text/format-bytes.ts';
+import type { ReplicaStatus } from '#features/lightning/ports.ts';
+import { formatLightningdArgsSuffix } from '#features/lightning/use-cases/local-node.ts';
+import type { ReplicaHealth } from '#features/lightning/use-cases/status.ts';
 
 export const formatReplicaHealth = (health: ReplicaHealth, lightningdArgs: readonly string[]): string[] => [
   ...formatVerdict(health, `\`ledgerhold lightning check${formatLightningdArgsSuffix(lightningdArgs)}\``),

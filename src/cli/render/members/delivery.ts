@@ -1,6 +1,6 @@
-import { formatCount } from '../../../core/text/format-count.ts';
-import type { DeliverResult } from '../../../features/members/deliver.ts';
-import type { DeliveryResult } from '../../../vault/members/deliver.ts';
+import { formatCount } from '#core/text/format-count.ts';
+import type { DeliverResult } from '#features/members/deliver.ts';
+import type { DeliveryResult } from '#vault/members/deliver.ts';
 import type { RenderAdvice } from '../../command.ts';
 import { ADD_MEMBER, buildFaultRows, formatIndentedLabelTable, formatUnreadableMember } from './members.ts';
 

@@ -1,10 +1,10 @@
-import type { StatusView } from '../../../core/members/api.ts';
-import type { Standing } from '../../../core/members/standing.ts';
-import { formatBytes } from '../../../core/text/format-bytes.ts';
-import { formatCount } from '../../../core/text/format-count.ts';
-import { quoteShellArg } from '../../../core/text/shell-quote.ts';
-import type { OwnFiles, OwnStatus } from '../../../features/members/client/member.ts';
-import { formatTable } from '../../../features/shared/format.ts';
+import type { StatusView } from '#core/members/api.ts';
+import type { Standing } from '#core/members/standing.ts';
+import { formatBytes } from '#core/text/format-bytes.ts';
+import { formatCount } from '#core/text/format-count.ts';
+import { quoteShellArg } from '#core/text/shell-quote.ts';
+import type { OwnFiles, OwnStatus } from '#features/members/client/member.ts';
+import { formatTable } from '#features/shared/format.ts';
 import type { RenderAdvice } from '../../command.ts';
 import {
   buildCheckRow,

@@ -1,17 +1,17 @@
-import type { ReadBackView } from '../../../core/members/api.ts';
-import { isAwaited, MANUAL_SUSPENSION_FAULT, type Member, type MemberFault } from '../../../core/members/members.ts';
-import { isReadBackBehind } from '../../../core/members/read-back.ts';
-import { judgeMember, type Standing } from '../../../core/members/standing.ts';
-import { formatBytes } from '../../../core/text/format-bytes.ts';
-import { formatCount } from '../../../core/text/format-count.ts';
-import type { MemberChecks } from '../../../features/members/check.ts';
-import type { MemberList } from '../../../features/members/list.ts';
-import { hasPassedCheck, type MemberResult } from '../../../features/members/member-result.ts';
-import type { MemberReceipts } from '../../../features/members/receipts.ts';
-import { createPlainViewpoint, type JudgedMember, toMemberFacts } from '../../../features/members/standing.ts';
-import { formatSeconds, formatTable, formatTimeAgo } from '../../../features/shared/format.ts';
-import type { UnreadableMember } from '../../../vault/members/members.ts';
-import type { MemberStatus } from '../../../vault/members/status.ts';
+import type { ReadBackView } from '#core/members/api.ts';
+import { isAwaited, MANUAL_SUSPENSION_FAULT, type Member, type MemberFault } from '#core/members/members.ts';
+import { isReadBackBehind } from '#core/members/read-back.ts';
+import { judgeMember, type Standing } from '#core/members/standing.ts';
+import { formatBytes } from '#core/text/format-bytes.ts';
+import { formatCount } from '#core/text/format-count.ts';
+import type { MemberChecks } from '#features/members/check.ts';
+import type { MemberList } from '#features/members/list.ts';
+import { hasPassedCheck, type MemberResult } from '#features/members/member-result.ts';
+import type { MemberReceipts } from '#features/members/receipts.ts';
+import { createPlainViewpoint, type JudgedMember, toMemberFacts } from '#features/members/standing.ts';
+import { formatSeconds, formatTable, formatTimeAgo } from '#features/shared/format.ts';
+import type { UnreadableMember } from '#vault/members/members.ts';
+import type { MemberStatus } from '#vault/members/status.ts';
 import type { RenderAdvice } from '../../command.ts';
 
 export const formatDestination = ({ destination }: Pick<Member, 'destination'>): string => {

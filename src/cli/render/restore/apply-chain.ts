@@ -1,8 +1,8 @@
-import { describeGenesisUse } from '../../../core/chain/genesis-use.ts';
-import type { ChainRestorePlan, Survivor } from '../../../core/restore/chain-plan.ts';
-import { formatCount } from '../../../core/text/format-count.ts';
-import type { ChainPreviewed, ChainRestored } from '../../../features/restore/contracts/results.ts';
-import { formatTable } from '../../../features/shared/format.ts';
+import { describeGenesisUse } from '#core/chain/genesis-use.ts';
+import type { ChainRestorePlan, Survivor } from '#core/restore/chain-plan.ts';
+import { formatCount } from '#core/text/format-count.ts';
+import type { ChainPreviewed, ChainRestored } from '#features/restore/contracts/results.ts';
+import { formatTable } from '#features/shared/format.ts';
 import type { RenderAdvice } from '../../command.ts';
 import { formatBulletSectionIfAny, formatCommandSectionIfAny } from './steps.ts';
 

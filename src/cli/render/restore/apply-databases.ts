@@ -1,11 +1,11 @@
-import { isDatabaseSetting, type LeftOut } from '../../../core/restore/left-out.ts';
-import type { Command, RestorePlan } from '../../../core/restore/plan.ts';
-import type { TargetState } from '../../../core/restore/state.ts';
-import { type Comparison, describeComparison } from '../../../core/sets/comparison.ts';
-import { formatBytes } from '../../../core/text/format-bytes.ts';
-import { formatCount } from '../../../core/text/format-count.ts';
-import type { ApplyResult, DatabasesPreviewed, UndoPreviewed } from '../../../features/restore/contracts/results.ts';
-import type { RestoredDatabase, UndoneDatabase } from '../../../features/restore/shared/outcomes.ts';
+import { isDatabaseSetting, type LeftOut } from '#core/restore/left-out.ts';
+import type { Command, RestorePlan } from '#core/restore/plan.ts';
+import type { TargetState } from '#core/restore/state.ts';
+import { type Comparison, describeComparison } from '#core/sets/comparison.ts';
+import { formatBytes } from '#core/text/format-bytes.ts';
+import { formatCount } from '#core/text/format-count.ts';
+import type { ApplyResult, DatabasesPreviewed, UndoPreviewed } from '#features/restore/contracts/results.ts';
+import type { RestoredDatabase, UndoneDatabase } from '#features/restore/shared/outcomes.ts';
 import type { RenderAdvice } from '../../command.ts';
 import { formatBulletSectionIfAny, formatCommandSectionIfAny } from './steps.ts';
 

@@ -1,6 +1,6 @@
-import { type FenceEvidence, formatStatement } from '../../../core/restore/takeover.ts';
-import type { NodePreviewed, NodeRestored } from '../../../features/restore/contracts/results.ts';
-import { formatTable, toKebabCase } from '../../../features/shared/format.ts';
+import { type FenceEvidence, formatStatement } from '#core/restore/takeover.ts';
+import type { NodePreviewed, NodeRestored } from '#features/restore/contracts/results.ts';
+import { formatTable, toKebabCase } from '#features/shared/format.ts';
 import type { RenderAdvice } from '../../command.ts';
 import { formatSetValidNothingChangedLine } from './apply-databases.ts';
 import { formatBulletSectionIfAny, formatCommandSectionIfAny } from './steps.ts';

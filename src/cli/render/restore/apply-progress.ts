@@ -1,7 +1,7 @@
-import { estimateSecondsLeft, type LoadProgress } from '../../../core/restore/progress.ts';
-import { formatCount } from '../../../core/text/format-count.ts';
-import type { RestoreProgress } from '../../../features/restore/contracts/target.ts';
-import type { RestoreStep } from '../../../features/restore/kinds/dump/load/restore.ts';
+import { estimateSecondsLeft, type LoadProgress } from '#core/restore/progress.ts';
+import { formatCount } from '#core/text/format-count.ts';
+import type { RestoreProgress } from '#features/restore/contracts/target.ts';
+import type { RestoreStep } from '#features/restore/kinds/dump/load/restore.ts';
 import type { CliContext } from '../../command.ts';
 import { type ShownProgress } from '../../command.ts';
 import { computeRate } from '../progress.ts';

@@ -1,7 +1,7 @@
-import { findLatestRestorePoint } from '../../../core/restore/points.ts';
-import { type CopyStep, takesOldNames } from '../../../core/restore/rds.ts';
-import type { RdsPreviewed, RdsRestored, RdsUndone } from '../../../features/restore/contracts/results.ts';
-import { describeFailedClientQueries } from '../../../features/restore/kinds/rds/old-clients.ts';
+import { findLatestRestorePoint } from '#core/restore/points.ts';
+import { type CopyStep, takesOldNames } from '#core/restore/rds.ts';
+import type { RdsPreviewed, RdsRestored, RdsUndone } from '#features/restore/contracts/results.ts';
+import { describeFailedClientQueries } from '#features/restore/kinds/rds/old-clients.ts';
 import type { RenderAdvice } from '../../command.ts';
 import { formatDatabaseRestoreDryRun, renderRestoredDatabases, renderUndoneDatabases } from './apply-databases.ts';
 import { formatBulletSectionIfAny, formatCommandSectionIfAny } from './steps.ts';

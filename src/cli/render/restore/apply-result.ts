@@ -1,5 +1,5 @@
-import type { ApplyResult } from '../../../features/restore/contracts/results.ts';
-import { describeVolumePositionMatch } from '../../../features/restore/kinds/volume/target.ts';
+import type { ApplyResult } from '#features/restore/contracts/results.ts';
+import { describeVolumePositionMatch } from '#features/restore/kinds/volume/target.ts';
 import type { RenderAdvice } from '../../command.ts';
 import { formatChainRestoreDryRun, renderRestoredChain } from './apply-chain.ts';
 import {

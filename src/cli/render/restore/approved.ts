@@ -1,6 +1,6 @@
-import type { RestorePlan } from '../../../core/restore/plan.ts';
-import type { RestoreEntry } from '../../../core/restore/restore-log.ts';
-import { getTargetForm } from '../../../core/restore/targets.ts';
+import type { RestorePlan } from '#core/restore/plan.ts';
+import type { RestoreEntry } from '#core/restore/restore-log.ts';
+import { getTargetForm } from '#core/restore/targets.ts';
 import type { RenderAdvice } from '../../command.ts';
 import { formatBulletSectionIfAny } from './steps.ts';
 

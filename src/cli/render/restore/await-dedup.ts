@@ -1,5 +1,5 @@
-import type { Deduplication } from '../../../features/restore/ledgers/canton/await-dedup.ts';
-import type { WaitState } from '../../../features/restore/survey/waits.ts';
+import type { Deduplication } from '#features/restore/ledgers/canton/await-dedup.ts';
+import type { WaitState } from '#features/restore/survey/waits.ts';
 import { formatWaitProgress } from './check.ts';
 
 export const formatDeduplicationRestoredMessage = ({ waits }: Deduplication): string[] => [

@@ -1,7 +1,7 @@
-import { formatCount } from '../../../core/text/format-count.ts';
-import type { AcceptedLossJson } from '../../../features/restore/apply/accept-loss.ts';
-import type { CatchUpResult } from '../../../features/restore/apply/catch-up.ts';
-import type { Json } from '../../../features/shared/json.ts';
+import { formatCount } from '#core/text/format-count.ts';
+import type { AcceptedLossJson } from '#features/restore/apply/accept-loss.ts';
+import type { CatchUpResult } from '#features/restore/apply/catch-up.ts';
+import type { Json } from '#features/shared/json.ts';
 import type { RenderAdvice } from '../../command.ts';
 
 type Result = Omit<CatchUpResult, 'errors'>;

@@ -1,10 +1,10 @@
-import { formatBytes } from '../../../core/text/format-bytes.ts';
-import { formatCount } from '../../../core/text/format-count.ts';
-import type { ChainPlanResult } from '../../../features/restore/ledgers/chain/plan.ts';
-import { describePlannedTime } from '../../../features/restore/ledgers/chain/recovery-time.ts';
-import { LATE_NODE } from '../../../features/restore/ledgers/chain/steps.ts';
-import { formatTable, formatTimeAgo } from '../../../features/shared/format.ts';
-import { CLIENT_COMMANDS, omitStandardHazards } from '../../../protocols/ethereum/restore/client-commands.ts';
+import { formatBytes } from '#core/text/format-bytes.ts';
+import { formatCount } from '#core/text/format-count.ts';
+import type { ChainPlanResult } from '#features/restore/ledgers/chain/plan.ts';
+import { describePlannedTime } from '#features/restore/ledgers/chain/recovery-time.ts';
+import { LATE_NODE } from '#features/restore/ledgers/chain/steps.ts';
+import { formatTable, formatTimeAgo } from '#features/shared/format.ts';
+import { CLIENT_COMMANDS, omitStandardHazards } from '#protocols/ethereum/restore/client-commands.ts';
 import type { RenderAdvice } from '../../command.ts';
 import { formatSurvivors } from './apply-chain.ts';
 import { formatBulletSectionIfAny, formatCommandSectionIfAny, formatRecoverySteps } from './steps.ts';

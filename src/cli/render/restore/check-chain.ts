@@ -1,5 +1,5 @@
-import type { ChainRestorePlan } from '../../../core/restore/chain-plan.ts';
-import type { ChainCheck } from '../../../features/restore/ledgers/chain/check.ts';
+import type { ChainRestorePlan } from '#core/restore/chain-plan.ts';
+import type { ChainCheck } from '#features/restore/ledgers/chain/check.ts';
 import type { RenderAdvice } from '../../command.ts';
 import { explainMonitor } from './apply-chain.ts';
 

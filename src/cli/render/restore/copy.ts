@@ -1,8 +1,8 @@
-import { formatIsoSeconds } from '../../../core/names.ts';
-import { quoteShellArg } from '../../../core/text/shell-quote.ts';
-import type { CopyResult } from '../../../features/restore/kinds/rds/copy/copy.ts';
-import type { CreatedCopy } from '../../../features/restore/kinds/rds/copy/create.ts';
-import type { OpenCopies } from '../../../features/status/network/copies.ts';
+import { formatIsoSeconds } from '#core/names.ts';
+import { quoteShellArg } from '#core/text/shell-quote.ts';
+import type { CopyResult } from '#features/restore/kinds/rds/copy/copy.ts';
+import type { CreatedCopy } from '#features/restore/kinds/rds/copy/create.ts';
+import type { OpenCopies } from '#features/status/network/copies.ts';
 
 const formatTime = (instant: string): string => formatIsoSeconds(Date.parse(instant));
 

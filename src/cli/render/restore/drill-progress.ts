@@ -1,6 +1,6 @@
-import { getStepLabel } from '../../../core/sets/drill-step-labels.ts';
-import type { DrillOptions } from '../../../features/restore/contracts/set-test.ts';
-import { formatMilliseconds } from '../../../features/shared/format.ts';
+import { getStepLabel } from '#core/sets/drill-step-labels.ts';
+import type { DrillOptions } from '#features/restore/contracts/set-test.ts';
+import { formatMilliseconds } from '#features/shared/format.ts';
 import type { CliContext } from '../../command.ts';
 import { computeRate, formatProgress, LINE_EVERY_MS } from '../progress.ts';
 import { describeLoad } from './apply-progress.ts';

@@ -1,16 +1,16 @@
-import { getRunbookPath } from '../../../core/alarms/alarms.ts';
-import { describeComparison } from '../../../core/sets/comparison.ts';
+import { getRunbookPath } from '#core/alarms/alarms.ts';
+import { describeComparison } from '#core/sets/comparison.ts';
 import {
   CHECK_POSITIONS_STEP,
   describeCoverage,
   findComparison,
   listUnopenedComponents,
   splitCoverage,
-} from '../../../core/sets/drill.ts';
-import { getStepLabel, getStepText, ORDERING_STEP } from '../../../core/sets/drill-step-labels.ts';
-import type { DrillReport } from '../../../features/restore/drill/run-drill.ts';
-import type { DrillResult } from '../../../features/restore/shared/drill-steps.ts';
-import { formatMilliseconds, formatTable } from '../../../features/shared/format.ts';
+} from '#core/sets/drill.ts';
+import { getStepLabel, getStepText, ORDERING_STEP } from '#core/sets/drill-step-labels.ts';
+import type { DrillReport } from '#features/restore/drill/run-drill.ts';
+import type { DrillResult } from '#features/restore/shared/drill-steps.ts';
+import { formatMilliseconds, formatTable } from '#features/shared/format.ts';
 import type { RenderAdvice } from '../../command.ts';
 
 const VERDICTS: Readonly<Record<DrillResult['outcome'], string>> = {

@@ -1,4 +1,4 @@
-import type { CheckedStep } from '../../../core/restore/steps.ts';
+import type { CheckedStep } from '#core/restore/steps.ts';
 import type { RenderAdvice } from '../../command.ts';
 
 const MARKS = { done: '✓', 'not-done': '✗', unknown: '?' };

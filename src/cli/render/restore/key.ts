@@ -1,5 +1,5 @@
-import { formatNodeId } from '../../../core/chain/identity.ts';
-import type { RestoredKey } from '../../../features/restore/ledgers/chain/restore-key.ts';
+import { formatNodeId } from '#core/chain/identity.ts';
+import type { RestoredKey } from '#features/restore/ledgers/chain/restore-key.ts';
 
 export function formatRestoredKey(key: RestoredKey, isSecret: boolean): string[] {
   const { source, version, storedAt, validator, id, keys, to, isKeyFile } = key;

@@ -1,6 +1,6 @@
-import { formatBytes } from '../../../core/text/format-bytes.ts';
-import type { RemoveResult } from '../../../features/restore/apply/remove.ts';
-import type { RemovableDatabase } from '../../../features/restore/survey/leftover-databases.ts';
+import { formatBytes } from '#core/text/format-bytes.ts';
+import type { RemoveResult } from '#features/restore/apply/remove.ts';
+import type { RemovableDatabase } from '#features/restore/survey/leftover-databases.ts';
 
 /** A table row for each leftover database: its name, when it may be removed, and the command that removes it. */
 export const renderLeftoverRows = (leftovers: readonly RemovableDatabase[]): [string, string][] =>

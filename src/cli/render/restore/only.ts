@@ -1,5 +1,5 @@
-import { formatBytes } from '../../../core/text/format-bytes.ts';
-import type { ExtractResult } from '../../../features/restore/kinds/file/extract.ts';
+import { formatBytes } from '#core/text/format-bytes.ts';
+import type { ExtractResult } from '#features/restore/kinds/file/extract.ts';
 
 export const formatExtractedComponent = ({
   set,

@@ -1,6 +1,6 @@
-import type { PlanOutline } from '../../../features/restore/plan/outline/outline.ts';
-import { OTHER_NODES_TITLE, REPAIRS_TITLE } from '../../../features/restore/shared/wording.ts';
-import { formatTable } from '../../../features/shared/format.ts';
+import type { PlanOutline } from '#features/restore/plan/outline/outline.ts';
+import { OTHER_NODES_TITLE, REPAIRS_TITLE } from '#features/restore/shared/wording.ts';
+import { formatTable } from '#features/shared/format.ts';
 import type { RenderAdvice } from '../../command.ts';
 import { formatBulletSectionIfAny, formatRecoverySteps } from './steps.ts';
 

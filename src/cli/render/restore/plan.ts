@@ -1,4 +1,4 @@
-import type { RestorePlanResult } from '../../../features/restore/plan/plan.ts';
+import type { RestorePlanResult } from '#features/restore/plan/plan.ts';
 import type { RenderAdvice } from '../../command.ts';
 import { formatChainRestorePlan } from './chain.ts';
 import { formatOutline } from './outline.ts';

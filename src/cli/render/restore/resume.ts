@@ -1,4 +1,4 @@
-import type { ResumedBackups } from '../../../features/restore/run/resume.ts';
+import type { ResumedBackups } from '#features/restore/run/resume.ts';
 import type { RenderAdvice } from '../../command.ts';
 
 export const formatResumedBackups = (

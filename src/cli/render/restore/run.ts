@@ -1,15 +1,15 @@
-import { describeEnd, UNCHECKED_TITLE } from '../../../core/restore/outcome.ts';
-import type { Command } from '../../../core/restore/plan.ts';
-import type { RunRecord } from '../../../core/restore/run-record.ts';
-import { isPausingBackups } from '../../../core/restore/run-record.ts';
-import type { CheckedStep } from '../../../core/restore/steps.ts';
-import { isByHand, toListedStep } from '../../../core/restore/steps.ts';
-import type { Recovery } from '../../../features/restore/contracts/recovery.ts';
-import type { StepEvent } from '../../../features/restore/loop/loop.ts';
-import type { toRecoveryRunJson } from '../../../features/restore/run/json.ts';
-import { formatStepTitle } from '../../../features/restore/shared/wording.ts';
-import type { BaseContext } from '../../../features/shared/context.ts';
-import { formatMilliseconds, formatTable } from '../../../features/shared/format.ts';
+import { describeEnd, UNCHECKED_TITLE } from '#core/restore/outcome.ts';
+import type { Command } from '#core/restore/plan.ts';
+import type { RunRecord } from '#core/restore/run-record.ts';
+import { isPausingBackups } from '#core/restore/run-record.ts';
+import type { CheckedStep } from '#core/restore/steps.ts';
+import { isByHand, toListedStep } from '#core/restore/steps.ts';
+import type { Recovery } from '#features/restore/contracts/recovery.ts';
+import type { StepEvent } from '#features/restore/loop/loop.ts';
+import type { toRecoveryRunJson } from '#features/restore/run/json.ts';
+import { formatStepTitle } from '#features/restore/shared/wording.ts';
+import type { BaseContext } from '#features/shared/context.ts';
+import { formatMilliseconds, formatTable } from '#features/shared/format.ts';
 import type { RenderAdvice } from '../../command.ts';
 import { formatBulletSectionIfAny, formatDirections, formatTasks } from './steps.ts';
 

@@ -1,7 +1,7 @@
-import type { Command } from '../../../core/restore/plan.ts';
-import type { ListedStep } from '../../../core/restore/steps.ts';
-import { isByHand } from '../../../core/restore/steps.ts';
-import { formatStepTitle } from '../../../features/restore/shared/wording.ts';
+import type { Command } from '#core/restore/plan.ts';
+import type { ListedStep } from '#core/restore/steps.ts';
+import { isByHand } from '#core/restore/steps.ts';
+import { formatStepTitle } from '#features/restore/shared/wording.ts';
 import type { RenderAdvice } from '../../command.ts';
 
 export const formatBulletSectionIfAny = (title: string, lines: readonly string[]): string[] =>

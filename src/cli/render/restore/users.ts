@@ -1,6 +1,6 @@
-import type { RestoredUsers } from '../../../features/restore/ledgers/canton/users.ts';
-import { formatTimeAgo } from '../../../features/shared/format.ts';
-import { formatMissingCreatableResources } from '../../../protocols/canton-users/compare.ts';
+import type { RestoredUsers } from '#features/restore/ledgers/canton/users.ts';
+import { formatTimeAgo } from '#features/shared/format.ts';
+import { formatMissingCreatableResources } from '#protocols/canton-users/compare.ts';
 import { formatBulletSectionIfAny } from './steps.ts';
 
 export function formatRestoredUsers(result: RestoredUsers, now: Date): string[] {

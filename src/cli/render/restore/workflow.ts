@@ -1,4 +1,4 @@
-import type { WorkflowResult } from '../../../features/restore/run/workflow/client.ts';
+import type { WorkflowResult } from '#features/restore/run/workflow/client.ts';
 import type { RenderAdvice } from '../../command.ts';
 import { formatChecks } from './dry-run.ts';
 import { formatBulletSectionIfAny, formatTasks } from './steps.ts';

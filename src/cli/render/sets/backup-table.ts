@@ -1,4 +1,4 @@
-import { formatTable, formatTimeAgo } from '../../../features/shared/format.ts';
+import { formatTable, formatTimeAgo } from '#features/shared/format.ts';
 import type { Span, TerminalLine } from '../../command.ts';
 import { layOutTable } from '../table.ts';
 import { wrapLines } from '../wrap.ts';

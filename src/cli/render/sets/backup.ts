@@ -1,8 +1,8 @@
-import { ORDER_WORDS } from '../../../core/sets/order-words.ts';
-import { getProbeFailures } from '../../../core/sets/probed.ts';
-import type { NodeBackup } from '../../../features/backup/back-up-node.ts';
-import type { SetBackup } from '../../../features/backup/sets/backup.ts';
-import { formatComparison, formatMilliseconds, formatSeconds, formatTable } from '../../../features/shared/format.ts';
+import { ORDER_WORDS } from '#core/sets/order-words.ts';
+import { getProbeFailures } from '#core/sets/probed.ts';
+import type { NodeBackup } from '#features/backup/back-up-node.ts';
+import type { SetBackup } from '#features/backup/sets/backup.ts';
+import { formatComparison, formatMilliseconds, formatSeconds, formatTable } from '#features/shared/format.ts';
 import type { RenderAdvice } from '../../command.ts';
 import { formatBackupHeading, formatChainBackup, formatChainBackupDetails } from '../chain/backup.ts';
 import { buildAbsentIdentitiesRows } from './identities.ts';

@@ -1,12 +1,12 @@
-import { getErrorMessage } from '../../../core/errors.ts';
-import { getKindOfArtifact } from '../../../core/kinds/kinds.ts';
-import { RDS } from '../../../core/kinds/rds.ts';
-import { getComponentBytes } from '../../../core/sets/chunks.ts';
-import type { Captured } from '../../../core/sets/receipts.ts';
-import { VOLUME_FACT } from '../../../core/sets/volumes.ts';
-import { formatBytes } from '../../../core/text/format-bytes.ts';
-import type { CaptureObserver } from '../../../features/backup/sets/backup.ts';
-import { formatSeconds } from '../../../features/shared/format.ts';
+import { getErrorMessage } from '#core/errors.ts';
+import { getKindOfArtifact } from '#core/kinds/kinds.ts';
+import { RDS } from '#core/kinds/rds.ts';
+import { getComponentBytes } from '#core/sets/chunks.ts';
+import type { Captured } from '#core/sets/receipts.ts';
+import { VOLUME_FACT } from '#core/sets/volumes.ts';
+import { formatBytes } from '#core/text/format-bytes.ts';
+import type { CaptureObserver } from '#features/backup/sets/backup.ts';
+import { formatSeconds } from '#features/shared/format.ts';
 import { type ProgressView } from '../../command.ts';
 import { computeRate } from '../progress.ts';
 

@@ -1,13 +1,8 @@
-import {
-  BOUNDARY_WORDS,
-  describeHistoryStatus,
-  formatHistoryPosition,
-  formatRange,
-} from '../../../core/history/describe.ts';
-import type { ComponentHistory, LedgerHistory, StretchHistory } from '../../../core/history/json.ts';
-import { formatPeriod } from '../../../core/sets/retention-policy.ts';
-import { quoteShellArg } from '../../../core/text/shell-quote.ts';
-import { formatTable } from '../../../features/shared/format.ts';
+import { BOUNDARY_WORDS, describeHistoryStatus, formatHistoryPosition, formatRange } from '#core/history/describe.ts';
+import type { ComponentHistory, LedgerHistory, StretchHistory } from '#core/history/json.ts';
+import { formatPeriod } from '#core/sets/retention-policy.ts';
+import { quoteShellArg } from '#core/text/shell-quote.ts';
+import { formatTable } from '#features/shared/format.ts';
 import type { RenderAdvice } from '../../command.ts';
 
 export function formatLedgerHistory(history: LedgerHistory, render: RenderAdvice, offset?: string): string[] {

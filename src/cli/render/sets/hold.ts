@@ -1,6 +1,6 @@
-import { formatCount } from '../../../core/text/format-count.ts';
-import type { HoldJson, HoldRelease } from '../../../features/prune/hold.ts';
-import type { Json } from '../../../features/shared/json.ts';
+import { formatCount } from '#core/text/format-count.ts';
+import type { HoldJson, HoldRelease } from '#features/prune/hold.ts';
+import type { Json } from '#features/shared/json.ts';
 import type { RenderAdvice } from '../../command.ts';
 
 export function formatHold(hold: Json<typeof HoldJson>, render: RenderAdvice): string[] {

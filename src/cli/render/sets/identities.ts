@@ -2,8 +2,8 @@ import {
   describeAbsentIdentities,
   describeRestoreLossWithoutIdentities,
   findIdentitiesAbsence,
-} from '../../../core/sets/absent-identities.ts';
-import type { Manifest } from '../../../core/sets/manifest.ts';
+} from '#core/sets/absent-identities.ts';
+import type { Manifest } from '#core/sets/manifest.ts';
 import type { RenderAdvice } from '../../command.ts';
 
 type ManifestFacts = Pick<Manifest, 'components' | 'facts'>;

@@ -1,15 +1,11 @@
-import { RDS_LOG_LAG_SECONDS } from '../../../core/restore/points.ts';
-import {
-  describeQuotaRequest,
-  describeSnapshotBudget,
-  type SnapshotBudget,
-} from '../../../core/retention/snapshot-budget.ts';
-import { formatRetention } from '../../../core/sets/retention-policy.ts';
-import { formatCount } from '../../../core/text/format-count.ts';
-import type { CheckedBudget } from '../../../features/backup/snapshot-budget.ts';
-import { formatSeconds, formatTable } from '../../../features/shared/format.ts';
-import type { NodeBackupPlan, RetentionDecision } from '../../../features/status/plan/node-plan.ts';
-import { type BackupPlan, hasFailingNode } from '../../../features/status/plan/plan.ts';
+import { RDS_LOG_LAG_SECONDS } from '#core/restore/points.ts';
+import { describeQuotaRequest, describeSnapshotBudget, type SnapshotBudget } from '#core/retention/snapshot-budget.ts';
+import { formatRetention } from '#core/sets/retention-policy.ts';
+import { formatCount } from '#core/text/format-count.ts';
+import type { CheckedBudget } from '#features/backup/snapshot-budget.ts';
+import { formatSeconds, formatTable } from '#features/shared/format.ts';
+import type { NodeBackupPlan, RetentionDecision } from '#features/status/plan/node-plan.ts';
+import { type BackupPlan, hasFailingNode } from '#features/status/plan/plan.ts';
 import type { RenderAdvice } from '../../command.ts';
 import { formatChainPlan } from '../chain/plan.ts';
 import { formatCost, formatRetrievalFees } from '../cost.ts';

@@ -1,7 +1,7 @@
-import { formatBytes } from '../../../core/text/format-bytes.ts';
-import { formatCount } from '../../../core/text/format-count.ts';
-import type { PrunedNode, PruneResult } from '../../../features/prune/prune.ts';
-import { formatTable } from '../../../features/shared/format.ts';
+import { formatBytes } from '#core/text/format-bytes.ts';
+import { formatCount } from '#core/text/format-count.ts';
+import type { PrunedNode, PruneResult } from '#features/prune/prune.ts';
+import { formatTable } from '#features/shared/format.ts';
 import type { RenderAdvice } from '../../command.ts';
 
 const SKIPPED = { chain: 'kept in full: a restore needs every block', aws: 'its retention runs on AWS, not here' };

@@ -1,18 +1,12 @@
-import { describeKeepReason, type KeepReason } from '../../../core/decision/keep-reasons.ts';
-import { listData } from '../../../core/kinds/kinds.ts';
-import { findIdentitiesAbsence } from '../../../core/sets/absent-identities.ts';
-import { getSetBytes } from '../../../core/sets/chunks.ts';
-import type { Manifest } from '../../../core/sets/manifest.ts';
-import { ORDER_WORDS } from '../../../core/sets/order-words.ts';
-import { formatBytes } from '../../../core/text/format-bytes.ts';
-import { formatCount } from '../../../core/text/format-count.ts';
-import {
-  isColdSet,
-  isDataGone,
-  type ListedSet,
-  type ReadableSet,
-  type SetList,
-} from '../../../features/status/sets/list.ts';
+import { describeKeepReason, type KeepReason } from '#core/decision/keep-reasons.ts';
+import { listData } from '#core/kinds/kinds.ts';
+import { findIdentitiesAbsence } from '#core/sets/absent-identities.ts';
+import { getSetBytes } from '#core/sets/chunks.ts';
+import type { Manifest } from '#core/sets/manifest.ts';
+import { ORDER_WORDS } from '#core/sets/order-words.ts';
+import { formatBytes } from '#core/text/format-bytes.ts';
+import { formatCount } from '#core/text/format-count.ts';
+import { isColdSet, isDataGone, type ListedSet, type ReadableSet, type SetList } from '#features/status/sets/list.ts';
 import type { RenderAdvice, Span } from '../../command.ts';
 import { type BackupRow, type BackupTable, KEPT_TITLE, ORDER_TITLE } from './backup-table.ts';
 

@@ -2,18 +2,18 @@ import {
   findIdentitiesAbsence,
   isAbsentIdentitiesArtifact,
   isAbsentIdentitiesNoteName,
-} from '../../../core/sets/absent-identities.ts';
-import { getComponentBytes, isChunked } from '../../../core/sets/chunks.ts';
-import { ORDER_WORDS } from '../../../core/sets/order-words.ts';
-import type { Verdict } from '../../../core/sets/positions.ts';
-import type { Artifact, EndReceipt } from '../../../core/sets/receipts.ts';
-import { getRecoveryPoint } from '../../../core/sets/recovery-point.ts';
-import { formatBytes } from '../../../core/text/format-bytes.ts';
-import { formatCount } from '../../../core/text/format-count.ts';
-import { formatCounter, formatCounterValue } from '../../../core/text/format-counter.ts';
-import { formatSeconds, formatTable, formatTimeAgo } from '../../../features/shared/format.ts';
-import type { ChainBackupDetails } from '../../../features/status/sets/chain-details.ts';
-import type { SetDetails } from '../../../features/status/sets/details.ts';
+} from '#core/sets/absent-identities.ts';
+import { getComponentBytes, isChunked } from '#core/sets/chunks.ts';
+import { ORDER_WORDS } from '#core/sets/order-words.ts';
+import type { Verdict } from '#core/sets/positions.ts';
+import type { Artifact, EndReceipt } from '#core/sets/receipts.ts';
+import { getRecoveryPoint } from '#core/sets/recovery-point.ts';
+import { formatBytes } from '#core/text/format-bytes.ts';
+import { formatCount } from '#core/text/format-count.ts';
+import { formatCounter, formatCounterValue } from '#core/text/format-counter.ts';
+import { formatSeconds, formatTable, formatTimeAgo } from '#features/shared/format.ts';
+import type { ChainBackupDetails } from '#features/status/sets/chain-details.ts';
+import type { SetDetails } from '#features/status/sets/details.ts';
 import type { RenderAdvice } from '../../command.ts';
 import { formatHistoryFiles } from '../chain/history.ts';
 import { buildAbsentIdentitiesRows } from './identities.ts';

@@ -1,9 +1,9 @@
-import type { Recovery } from '../../../core/checks/findings.ts';
-import { type DrillRecord, describeDecidingStep, listUnopenedComponents } from '../../../core/sets/drill.ts';
-import type { Lease } from '../../../core/sets/manifest.ts';
-import { getAgeSeconds } from '../../../core/time/age.ts';
-import { formatSeconds, formatTable, formatTimeAgo } from '../../../features/shared/format.ts';
-import type { NodeStatus } from '../../../features/status/network/node-status.ts';
+import type { Recovery } from '#core/checks/findings.ts';
+import { type DrillRecord, describeDecidingStep, listUnopenedComponents } from '#core/sets/drill.ts';
+import type { Lease } from '#core/sets/manifest.ts';
+import { getAgeSeconds } from '#core/time/age.ts';
+import { formatSeconds, formatTable, formatTimeAgo } from '#features/shared/format.ts';
+import type { NodeStatus } from '#features/status/network/node-status.ts';
 import type { RenderAdvice } from '../../command.ts';
 import {
   formatConfirmations,

@@ -1,6 +1,6 @@
-import { isOverLossLimit } from '../../../core/checks/verdict.ts';
-import { getAgeSeconds } from '../../../core/time/age.ts';
-import { formatSeconds } from '../../../features/shared/format.ts';
+import { isOverLossLimit } from '#core/checks/verdict.ts';
+import { getAgeSeconds } from '#core/time/age.ts';
+import { formatSeconds } from '#features/shared/format.ts';
 import type { Span } from '../../command.ts';
 import { formatState } from '../assessment.ts';
 import type { Table } from '../table.ts';

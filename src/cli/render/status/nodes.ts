@@ -1,7 +1,7 @@
-import type { Assessment, HealthFinding, NodeVerdict, NotChecked, Recovery } from '../../../core/checks/findings.ts';
-import type { ChainStatus } from '../../../features/status/network/chain-status.ts';
-import type { NodeStatus } from '../../../features/status/network/node-status.ts';
-import type { NetworkStatus } from '../../../features/status/network/status.ts';
+import type { Assessment, HealthFinding, NodeVerdict, NotChecked, Recovery } from '#core/checks/findings.ts';
+import type { ChainStatus } from '#features/status/network/chain-status.ts';
+import type { NodeStatus } from '#features/status/network/node-status.ts';
+import type { NetworkStatus } from '#features/status/network/status.ts';
 
 /** A node's verdict, with everything else that `status` shows about it. */
 export interface ShownNode extends NodeVerdict {

@@ -1,4 +1,4 @@
-import { describeCounterpartyCounts } from '../../../core/sets/commitments.ts';
+import { describeCounterpartyCounts } from '#core/sets/commitments.ts';
 import type { RenderAdvice } from '../../command.ts';
 import { buildChainNoteRows } from '../chain/status.ts';
 import { formatNodeNames } from '../problems.ts';

@@ -1,8 +1,8 @@
-import type { Assessment } from '../../../core/checks/findings.ts';
-import { listProblems, type Problem } from '../../../core/checks/problems.ts';
-import { isUrgent, listPausedNodes } from '../../../core/checks/verdict.ts';
-import { formatCount } from '../../../core/text/format-count.ts';
-import type { NetworkStatus } from '../../../features/status/network/status.ts';
+import type { Assessment } from '#core/checks/findings.ts';
+import { listProblems, type Problem } from '#core/checks/problems.ts';
+import { isUrgent, listPausedNodes } from '#core/checks/verdict.ts';
+import { formatCount } from '#core/text/format-count.ts';
+import type { NetworkStatus } from '#features/status/network/status.ts';
 import type { RenderAdvice, Span, TerminalLine, TerminalSize } from '../../command.ts';
 import {
   formatAssessmentProblems,

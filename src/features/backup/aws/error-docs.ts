@@ -1,6 +1,6 @@
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import type { ErrorKind } from '../../../core/errors.ts';
+import type { ErrorKind } from '#core/errors.ts';
 import { MANUAL_FOLDER } from '../../shared/system/package-root.ts';
 import { ERROR_NAMES_BY_KIND } from './error-kinds.ts';
 

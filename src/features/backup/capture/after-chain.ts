@@ -1,8 +1,8 @@
-import { defineError } from '../../../core/errors.ts';
-import { NodeName } from '../../../core/names.ts';
-import { buildChainCoverageNotes, type ChainCoverage } from '../../../core/sets/following.ts';
-import type { Vault } from '../../../core/vault.ts';
-import { readChainManifestsNewestFirst } from '../../../vault/chain/newest-history.ts';
+import { defineError } from '#core/errors.ts';
+import { NodeName } from '#core/names.ts';
+import { buildChainCoverageNotes, type ChainCoverage } from '#core/sets/following.ts';
+import type { Vault } from '#core/vault.ts';
+import { readChainManifestsNewestFirst } from '#vault/chain/newest-history.ts';
 import type { LocalCapture } from './captures.ts';
 
 /** Payloads must be captured after their chain, but the chain has no sealed blocks yet. */

@@ -1,6 +1,6 @@
-import type { CaptureOrder, Captures, Progress } from '../../../core/ports.ts';
-import { type Captured, CaptureFailed } from '../../../core/sets/receipts.ts';
-import { waitAtMost } from '../../../io/async/time-limit.ts';
+import type { CaptureOrder, Captures, Progress } from '#core/ports.ts';
+import { type Captured, CaptureFailed } from '#core/sets/receipts.ts';
+import { waitAtMost } from '#io/async/time-limit.ts';
 
 /** Captures one component in this process. */
 export interface LocalCapture {

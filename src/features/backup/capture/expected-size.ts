@@ -1,8 +1,8 @@
-import type { CaptureOrder, Progress } from '../../../core/ports.ts';
-import { EndReceipt } from '../../../core/sets/receipts.ts';
-import type { Vault } from '../../../core/vault.ts';
-import { readDocument } from '../../../vault/logs/documents.ts';
-import { findNewestManifest } from '../../../vault/sets/newest.ts';
+import type { CaptureOrder, Progress } from '#core/ports.ts';
+import { EndReceipt } from '#core/sets/receipts.ts';
+import type { Vault } from '#core/vault.ts';
+import { readDocument } from '#vault/logs/documents.ts';
+import { findNewestManifest } from '#vault/sets/newest.ts';
 
 /** A smaller capture is not worth the requests. */
 const MIN_BYTES = 32e6;

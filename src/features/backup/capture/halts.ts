@@ -1,14 +1,14 @@
 import { link, readdir, readFile, rm, stat, utimes, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import * as z from 'zod';
-import { defineError, getErrorCode, getErrorMessage, LedgerholdError } from '../../../core/errors.ts';
-import { Instant, NodeName, toInstant } from '../../../core/names.ts';
-import type { Clock } from '../../../core/ports.ts';
-import { ignoreMissingFile } from '../../../io/system/file-errors.ts';
-import { syncFolder, writeFileAtomically } from '../../../io/system/replace-file.ts';
-import { createLeaseHolderId, isHolderVisible, isLocalHolderDead } from '../../../local/holder.ts';
-import { matchOwnerOfParent, writeInStateFolder } from '../../../local/state/state-folder.ts';
-import type { ServicePorts, StoppableService } from '../../../protocols/contracts/fetched.ts';
+import { defineError, getErrorCode, getErrorMessage, LedgerholdError } from '#core/errors.ts';
+import { Instant, NodeName, toInstant } from '#core/names.ts';
+import type { Clock } from '#core/ports.ts';
+import { ignoreMissingFile } from '#io/system/file-errors.ts';
+import { syncFolder, writeFileAtomically } from '#io/system/replace-file.ts';
+import { createLeaseHolderId, isHolderVisible, isLocalHolderDead } from '#local/holder.ts';
+import { matchOwnerOfParent, writeInStateFolder } from '#local/state/state-folder.ts';
+import type { ServicePorts, StoppableService } from '#protocols/contracts/fetched.ts';
 
 /** A file that records that a service is stopped for a capture, so that a later process can restart the service. */
 const HaltNote = z.strictObject({

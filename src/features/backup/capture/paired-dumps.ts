@@ -1,13 +1,13 @@
 import { addAbortListener } from 'node:events';
-import { getLayout } from '../../../config/sections/layout.ts';
-import { catchLedgerholdError, runBestEffort } from '../../../core/errors.ts';
-import { type ComponentReading, evaluateInvariants, getReadingIfKnown } from '../../../core/sets/positions.ts';
-import type { PostgresSource } from '../../../io/postgres/connection.ts';
-import type { OpenedSnapshot } from '../../../io/postgres/dumps/dump.ts';
-import { listPairedDumps, listSequencersBesidePairs } from '../../../protocols/canton/orderer/layout.ts';
-import { chooseMoment } from '../../../protocols/canton/orderer/moment.ts';
-import { hasPeersByDefault } from '../../../protocols/canton/orderer/outlook.ts';
-import { createValidatingPositionReader } from '../../../protocols/readers/position-reader.ts';
+import { getLayout } from '#config/sections/layout.ts';
+import { catchLedgerholdError, runBestEffort } from '#core/errors.ts';
+import { type ComponentReading, evaluateInvariants, getReadingIfKnown } from '#core/sets/positions.ts';
+import type { PostgresSource } from '#io/postgres/connection.ts';
+import type { OpenedSnapshot } from '#io/postgres/dumps/dump.ts';
+import { listPairedDumps, listSequencersBesidePairs } from '#protocols/canton/orderer/layout.ts';
+import { chooseMoment } from '#protocols/canton/orderer/moment.ts';
+import { hasPeersByDefault } from '#protocols/canton/orderer/outlook.ts';
+import { createValidatingPositionReader } from '#protocols/readers/position-reader.ts';
 import type { PreparedNode } from '../../shared/nodes.ts';
 import { type DumpSession, openDumpSession, type SnapshotPorts, toMomentPorts } from './startable-snapshot.ts';
 

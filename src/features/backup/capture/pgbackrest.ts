@@ -1,26 +1,22 @@
 import { Readable } from 'node:stream';
-import { toCanonicalBytes } from '../../../core/canonical.ts';
-import { toInstant } from '../../../core/names.ts';
-import { listRecordedFaults } from '../../../core/restore/faults.ts';
-import { buildEncryptionNote } from '../../../core/rotation/node-keys.ts';
-import { formatPgBackRestId, PGBACKREST_BACKUP, PGBACKREST_FACT } from '../../../core/sets/pgbackrest.ts';
-import { omitKeptNeeds } from '../../../core/sets/pgbackrest-needs.ts';
-import {
-  formatSourceWithoutCredentials,
-  type PostgresSource,
-  parseConnection,
-} from '../../../io/postgres/connection.ts';
-import { extractVersion } from '../../../io/postgres/tool-folder.ts';
-import { listTablespaceOids, readPgBackRestNeeds } from '../../../io/postgres/wal/needs.ts';
+import { toCanonicalBytes } from '#core/canonical.ts';
+import { toInstant } from '#core/names.ts';
+import { listRecordedFaults } from '#core/restore/faults.ts';
+import { buildEncryptionNote } from '#core/rotation/node-keys.ts';
+import { formatPgBackRestId, PGBACKREST_BACKUP, PGBACKREST_FACT } from '#core/sets/pgbackrest.ts';
+import { omitKeptNeeds } from '#core/sets/pgbackrest-needs.ts';
+import { formatSourceWithoutCredentials, type PostgresSource, parseConnection } from '#io/postgres/connection.ts';
+import { extractVersion } from '#io/postgres/tool-folder.ts';
+import { listTablespaceOids, readPgBackRestNeeds } from '#io/postgres/wal/needs.ts';
 import {
   assertBackupWithinLog,
   assertStanzaFitsServer,
   type Backup,
   queryLogPosition,
   takeBackup,
-} from '../../../io/postgres/wal/repository.ts';
-import { openServerShell } from '../../../io/postgres/wal/server-shell.ts';
-import { readEvidenceWithKeys } from '../../../vault/records/evidence.ts';
+} from '#io/postgres/wal/repository.ts';
+import { openServerShell } from '#io/postgres/wal/server-shell.ts';
+import { readEvidenceWithKeys } from '#vault/records/evidence.ts';
 import { getDatabaseRepositories } from '../../shared/inventory/pgbackrest.ts';
 import type { PreparedNode } from '../../shared/nodes.ts';
 import type { LocalCapture } from './captures.ts';

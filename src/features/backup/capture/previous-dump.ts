@@ -1,14 +1,14 @@
-import { readOrElse } from '../../../core/errors.ts';
-import type { CaptureOrder, Progress } from '../../../core/ports.ts';
-import { addSetback, type DumpPlan, FIRST_DUMP_PLAN, getDumpPlan } from '../../../core/sets/dump-plan.ts';
-import type { Manifest } from '../../../core/sets/manifest.ts';
-import { decideSlotClaim } from '../../../core/sets/slot.ts';
-import { toSlot } from '../../../core/time/schedule.ts';
-import type { VaultPorts } from '../../../core/vault.ts';
-import { isHolderProcessCertainlyDead } from '../../../local/holder.ts';
-import { getLeasesPrefix, parseKeyNumber } from '../../../vault/layout/layout.ts';
-import { readLatestLease } from '../../../vault/records/leases.ts';
-import { findNewestManifest } from '../../../vault/sets/newest.ts';
+import { readOrElse } from '#core/errors.ts';
+import type { CaptureOrder, Progress } from '#core/ports.ts';
+import { addSetback, type DumpPlan, FIRST_DUMP_PLAN, getDumpPlan } from '#core/sets/dump-plan.ts';
+import type { Manifest } from '#core/sets/manifest.ts';
+import { decideSlotClaim } from '#core/sets/slot.ts';
+import { toSlot } from '#core/time/schedule.ts';
+import type { VaultPorts } from '#core/vault.ts';
+import { isHolderProcessCertainlyDead } from '#local/holder.ts';
+import { getLeasesPrefix, parseKeyNumber } from '#vault/layout/layout.ts';
+import { readLatestLease } from '#vault/records/leases.ts';
+import { findNewestManifest } from '#vault/sets/newest.ts';
 
 type DumpOrder = Pick<CaptureOrder, 'node' | 'slot' | 'fence' | 'component'>;
 

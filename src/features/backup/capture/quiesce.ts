@@ -1,14 +1,14 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { type Instant, toInstant } from '../../../core/names.ts';
-import type { Clock, ReadPositions } from '../../../core/ports.ts';
-import type { Reading } from '../../../core/sets/positions.ts';
-import { assertNoWrites, type WriteActivity } from '../../../core/sets/quiesce.ts';
-import { type PostgresSource, parseConnection } from '../../../io/postgres/connection.ts';
-import type { OpenedSnapshot } from '../../../io/postgres/dumps/dump.ts';
-import { type DatabaseServer, withDatabaseServer } from '../../../io/postgres/servers/database-server.ts';
-import { openSnapshot } from '../../../io/postgres/sessions/snapshot.ts';
-import type { ToolOptions } from '../../../io/postgres/tools.ts';
-import { queryInventoryNotes } from '../../../protocols/canton/inventory.ts';
+import { type Instant, toInstant } from '#core/names.ts';
+import type { Clock, ReadPositions } from '#core/ports.ts';
+import type { Reading } from '#core/sets/positions.ts';
+import { assertNoWrites, type WriteActivity } from '#core/sets/quiesce.ts';
+import { type PostgresSource, parseConnection } from '#io/postgres/connection.ts';
+import type { OpenedSnapshot } from '#io/postgres/dumps/dump.ts';
+import { type DatabaseServer, withDatabaseServer } from '#io/postgres/servers/database-server.ts';
+import { openSnapshot } from '#io/postgres/sessions/snapshot.ts';
+import type { ToolOptions } from '#io/postgres/tools.ts';
+import { queryInventoryNotes } from '#protocols/canton/inventory.ts';
 
 export interface QuietDatabase {
   readonly component: string;

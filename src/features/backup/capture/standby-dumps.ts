@@ -1,13 +1,8 @@
-import { toInstant } from '../../../core/names.ts';
-import {
-  StandbyConflict,
-  StandbyLagging,
-  type StandbyNotes,
-  StandbyUnusable,
-} from '../../../core/replication/dump-standby.ts';
-import type { Captured } from '../../../core/sets/receipts.ts';
-import { type Connection, formatHosts, type PostgresSource, parseConnection } from '../../../io/postgres/connection.ts';
-import { toReasonNote } from '../../../io/postgres/dumps/dump.ts';
+import { toInstant } from '#core/names.ts';
+import { StandbyConflict, StandbyLagging, type StandbyNotes, StandbyUnusable } from '#core/replication/dump-standby.ts';
+import type { Captured } from '#core/sets/receipts.ts';
+import { type Connection, formatHosts, type PostgresSource, parseConnection } from '#io/postgres/connection.ts';
+import { toReasonNote } from '#io/postgres/dumps/dump.ts';
 import {
   DatabaseNotReadable,
   DatabaseUnavailable,
@@ -19,11 +14,11 @@ import {
   TableLocked,
   ToolOlderThanServer,
   WrongPassword,
-} from '../../../io/postgres/errors.ts';
-import { STANDBY_CONFLICT_REMEDY } from '../../../io/postgres/failures.ts';
-import { countRecoveryConflicts, hasNewConflict } from '../../../io/postgres/replication/standby-probes.ts';
-import { openStandbySession } from '../../../io/postgres/replication/standby-snapshot.ts';
-import { NoPostgresTools } from '../../../io/postgres/tool-folder.ts';
+} from '#io/postgres/errors.ts';
+import { STANDBY_CONFLICT_REMEDY } from '#io/postgres/failures.ts';
+import { countRecoveryConflicts, hasNewConflict } from '#io/postgres/replication/standby-probes.ts';
+import { openStandbySession } from '#io/postgres/replication/standby-snapshot.ts';
+import { NoPostgresTools } from '#io/postgres/tool-folder.ts';
 import type { DumpSession, SnapshotPorts } from './startable-snapshot.ts';
 
 /** A component's `dumpFrom`. */

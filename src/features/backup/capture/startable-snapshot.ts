@@ -1,11 +1,11 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { toInstant } from '../../../core/names.ts';
-import type { Clock } from '../../../core/ports.ts';
-import { type PostgresSource, parseConnection } from '../../../io/postgres/connection.ts';
-import type { OpenedSnapshot } from '../../../io/postgres/dumps/dump.ts';
-import { openSnapshotSession, type SnapshotSession } from '../../../io/postgres/sessions/snapshot.ts';
-import { chooseMoment, type MomentPorts, type SnapshotTaker } from '../../../protocols/canton/orderer/moment.ts';
-import { SEQUENCER } from '../../../protocols/canton/orderer/pairs.ts';
+import { toInstant } from '#core/names.ts';
+import type { Clock } from '#core/ports.ts';
+import { type PostgresSource, parseConnection } from '#io/postgres/connection.ts';
+import type { OpenedSnapshot } from '#io/postgres/dumps/dump.ts';
+import { openSnapshotSession, type SnapshotSession } from '#io/postgres/sessions/snapshot.ts';
+import { chooseMoment, type MomentPorts, type SnapshotTaker } from '#protocols/canton/orderer/moment.ts';
+import { SEQUENCER } from '#protocols/canton/orderer/pairs.ts';
 import type { CaptureControl } from './captures.ts';
 
 export interface SnapshotPorts extends CaptureControl {

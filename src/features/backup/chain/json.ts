@@ -1,6 +1,6 @@
 import * as z from 'zod';
-import { ChainManifest, ChainRecord } from '../../../core/chain/chain.ts';
-import { Backlog, Replaced } from '../../../core/chain/observations.ts';
+import { ChainManifest, ChainRecord } from '#core/chain/chain.ts';
+import { Backlog, Replaced } from '#core/chain/observations.ts';
 import type { Json } from '../../shared/json.ts';
 import { runFields, toRunJson } from '../run-json.ts';
 import { type ChainBackupOutcome, toChainFileJson } from './backup.ts';

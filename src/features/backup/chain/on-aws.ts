@@ -1,7 +1,7 @@
-import type { EthereumNode } from '../../../config/nodes.ts';
-import { getChainMachineName } from '../../../core/aws/deployed-names.ts';
-import type { AwsEnvironment } from '../../../core/aws/executions.ts';
-import { ChainRun, hasReachedFilesPerRunLimit } from '../../../core/chain/chain.ts';
+import type { EthereumNode } from '#config/nodes.ts';
+import { getChainMachineName } from '#core/aws/deployed-names.ts';
+import type { AwsEnvironment } from '#core/aws/executions.ts';
+import { ChainRun, hasReachedFilesPerRunLimit } from '#core/chain/chain.ts';
 import type { Context } from '../../shared/context.ts';
 import { openVault } from '../../shared/vaults.ts';
 import type { BackupRequest } from '../run-backup.ts';
@@ -16,7 +16,7 @@ export async function runChainOnAws(
   deployment: AwsEnvironment,
 ): Promise<ChainResult & { readonly execution: string }> {
   const { network } = ctx.config;
-  const { createDeploymentExecutionsClient } = await import('../../../aws/deployment/executions.ts');
+  const { createDeploymentExecutionsClient } = await import('#aws/deployment/executions.ts');
   const executions = createDeploymentExecutionsClient(deployment, getChainMachineName(network, name));
   const run = ChainRun.parse({ network, node: name, protocol, slot, reason });
   const { execution, output } = await runExecution(ctx, run, executions);

@@ -1,21 +1,21 @@
 import { basename, join } from 'node:path';
 import { Readable } from 'node:stream';
 import { json } from 'node:stream/consumers';
-import type { Config } from '../../../config/schema.ts';
-import { FileContents, type StoredNodeFile } from '../../../core/chain/identity.ts';
-import { isKeySecretRecord } from '../../../core/chain/key-secrets.ts';
-import type { ByteFilter } from '../../../core/ports.ts';
-import type { Vault } from '../../../core/vault.ts';
-import { CLIENT_COMMANDS } from '../../../protocols/ethereum/restore/client-commands.ts';
-import { isWithin } from '../../../protocols/ethereum/restore/mounts.ts';
-import { type EthereumNode, getOwnNodeName, listOwnFiles } from '../../../protocols/schema/chain-node.ts';
+import type { Config } from '#config/schema.ts';
+import { FileContents, type StoredNodeFile } from '#core/chain/identity.ts';
+import { isKeySecretRecord } from '#core/chain/key-secrets.ts';
+import type { ByteFilter } from '#core/ports.ts';
+import type { Vault } from '#core/vault.ts';
+import { CLIENT_COMMANDS } from '#protocols/ethereum/restore/client-commands.ts';
+import { isWithin } from '#protocols/ethereum/restore/mounts.ts';
+import { type EthereumNode, getOwnNodeName, listOwnFiles } from '#protocols/schema/chain-node.ts';
 import {
   describeNewerDamage,
   NODE_FILES,
   NODE_IDS,
   readIdentityLog,
   readIdentityRecords,
-} from '../../../vault/chain/identity.ts';
+} from '#vault/chain/identity.ts';
 
 /** What the config and the vault know about the operator's own node of a chain. */
 export interface OwnNode {

@@ -1,5 +1,5 @@
-import { type ChainManifest, describeValidatorAnswer, type EndEvidence } from '../../../core/chain/chain.ts';
-import { type GenesisCheck, mayFitEarlierVersions, rulesOutRestore } from '../../../core/chain/genesis-check.ts';
+import { type ChainManifest, describeValidatorAnswer, type EndEvidence } from '#core/chain/chain.ts';
+import { type GenesisCheck, mayFitEarlierVersions, rulesOutRestore } from '#core/chain/genesis-check.ts';
 import {
   type Backlog,
   describeBacklog,
@@ -8,14 +8,14 @@ import {
   type Replacement,
   SPLIT_REMEDY,
   toReplacement,
-} from '../../../core/chain/observations.ts';
-import type { Vault } from '../../../core/vault.ts';
-import { readGenesisCheck } from '../../../vault/chain/genesis-checks.ts';
-import { readAgreement } from '../../../vault/chain/history.ts';
-import { readObservations } from '../../../vault/chain/observations.ts';
-import { findNewestRuleChange } from '../../../vault/chain/rule-changes.ts';
-import { readSealFinding } from '../../../vault/chain/seal-evidence.ts';
-import { findChainStandstill } from '../../../vault/chain/standstill.ts';
+} from '#core/chain/observations.ts';
+import type { Vault } from '#core/vault.ts';
+import { readGenesisCheck } from '#vault/chain/genesis-checks.ts';
+import { readAgreement } from '#vault/chain/history.ts';
+import { readObservations } from '#vault/chain/observations.ts';
+import { findNewestRuleChange } from '#vault/chain/rule-changes.ts';
+import { readSealFinding } from '#vault/chain/seal-evidence.ts';
+import { findChainStandstill } from '#vault/chain/standstill.ts';
 
 export interface RunWarnings {
   readonly warnings: readonly string[];

@@ -1,5 +1,5 @@
 import * as z from 'zod';
-import type { EthereumNode } from '../../../config/nodes.ts';
+import type { EthereumNode } from '#config/nodes.ts';
 import {
   type BlockRange,
   ChainManifest,
@@ -9,17 +9,17 @@ import {
   NodeBehind,
   NodeUnavailable,
   ValidatorsUnreachable,
-} from '../../../core/chain/chain.ts';
-import { readOrElse } from '../../../core/errors.ts';
-import type { Clock } from '../../../core/ports.ts';
-import type { Vault } from '../../../core/vault.ts';
-import { withOutageWaits } from '../../../io/async/outages.ts';
-import { createLeaseHolderId, isHolderProcessCertainlyDead } from '../../../local/holder.ts';
-import type { ChainSource } from '../../../protocols/ethereum/nodes/chain-source.ts';
-import { storeKeySecrets } from '../../../vault/chain/key-secrets.ts';
-import { getChainManifestKey } from '../../../vault/layout/layout.ts';
-import { type Document, readDocument } from '../../../vault/logs/documents.ts';
-import { HISTORY } from '../../../vault/logs/manifest-log.ts';
+} from '#core/chain/chain.ts';
+import { readOrElse } from '#core/errors.ts';
+import type { Clock } from '#core/ports.ts';
+import type { Vault } from '#core/vault.ts';
+import { withOutageWaits } from '#io/async/outages.ts';
+import { createLeaseHolderId, isHolderProcessCertainlyDead } from '#local/holder.ts';
+import type { ChainSource } from '#protocols/ethereum/nodes/chain-source.ts';
+import { storeKeySecrets } from '#vault/chain/key-secrets.ts';
+import { getChainManifestKey } from '#vault/layout/layout.ts';
+import { type Document, readDocument } from '#vault/logs/documents.ts';
+import { HISTORY } from '#vault/logs/manifest-log.ts';
 import type { LoadedConfig } from '../../shared/config.ts';
 import { tryRecordSchedules } from '../../shared/schedules/schedules.ts';
 import { openVaultSigner, readConfigPublicKeys } from '../../shared/signing-keys.ts';

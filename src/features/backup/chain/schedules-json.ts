@@ -1,6 +1,6 @@
 import * as z from 'zod';
-import { ChainSettings } from '../../../core/chain/settings.ts';
-import { Instant, NodeName } from '../../../core/names.ts';
+import { ChainSettings } from '#core/chain/settings.ts';
+import { Instant, NodeName } from '#core/names.ts';
 import type { Json } from '../../shared/json.ts';
 
 /** A chain's current backup schedule. While it comes from the config, `version` is 0, and `at` and `by` are null. */

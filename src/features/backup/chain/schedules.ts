@@ -1,10 +1,10 @@
-import type { EthereumNode } from '../../../config/nodes.ts';
-import { isChainNode } from '../../../config/order.ts';
-import { getInitialChainSettings } from '../../../config/sets/every.ts';
-import type { ChainSettings } from '../../../core/chain/settings.ts';
-import type { Vault } from '../../../core/vault.ts';
-import { readNewestStoredSettings, updateChainSettings } from '../../../vault/chain/settings.ts';
-import { initOrAssertVaultNetwork } from '../../../vault/logs/format.ts';
+import type { EthereumNode } from '#config/nodes.ts';
+import { isChainNode } from '#config/order.ts';
+import { getInitialChainSettings } from '#config/sets/every.ts';
+import type { ChainSettings } from '#core/chain/settings.ts';
+import type { Vault } from '#core/vault.ts';
+import { readNewestStoredSettings, updateChainSettings } from '#vault/chain/settings.ts';
+import { initOrAssertVaultNetwork } from '#vault/logs/format.ts';
 import type { Context } from '../../shared/context.ts';
 import { formatCallerName } from '../../shared/requests/caller.ts';
 import { UsageError } from '../../shared/usage-error.ts';

@@ -1,14 +1,10 @@
-import type { EthereumNode, RpcNode } from '../../../config/nodes.ts';
-import { readSecret } from '../../../config/secrets.ts';
-import type { Clock } from '../../../core/ports.ts';
-import type { ChainSource } from '../../../protocols/ethereum/nodes/chain-source.ts';
-import {
-  type ChainAddresses,
-  openChainNodes,
-  openChainSource,
-} from '../../../protocols/ethereum/nodes/open-chain-source.ts';
-import { type RpcAddress, resolveAuthSecrets } from '../../../protocols/schema/rpc-address.ts';
-import type { Secret } from '../../../protocols/schema/values.ts';
+import type { EthereumNode, RpcNode } from '#config/nodes.ts';
+import { readSecret } from '#config/secrets.ts';
+import type { Clock } from '#core/ports.ts';
+import type { ChainSource } from '#protocols/ethereum/nodes/chain-source.ts';
+import { type ChainAddresses, openChainNodes, openChainSource } from '#protocols/ethereum/nodes/open-chain-source.ts';
+import { type RpcAddress, resolveAuthSecrets } from '#protocols/schema/rpc-address.ts';
+import type { Secret } from '#protocols/schema/values.ts';
 import type { LoadedConfig } from '../../shared/config.ts';
 
 /** Opens a chain of the config as a source of blocks, without calling its nodes. Rejects with `SecretMissing`. */

@@ -1,15 +1,15 @@
-import { type ChainManifest, HistoryDamaged } from '../../../core/chain/chain.ts';
-import { type Backlog, getRecoveryPointTime, type Replacement } from '../../../core/chain/observations.ts';
-import { ChainDamaged } from '../../../core/sets/manifest.ts';
-import type { Vault } from '../../../core/vault.ts';
-import { createViolation, type Finding } from '../../../core/verify/proof.ts';
-import { mapConcurrent } from '../../../io/async/map-concurrent.ts';
-import { toColdFindings } from '../../../vault/access/cold.ts';
-import { readAgreementTime, readFinalBlockReplacement, readObservations } from '../../../vault/chain/observations.ts';
-import { type ChainState, readChainState } from '../../../vault/chain/state.ts';
-import { getChainPrefix } from '../../../vault/layout/layout.ts';
-import type { Document } from '../../../vault/logs/documents.ts';
-import { readOrAddFinding } from '../../../vault/logs/verify-log.ts';
+import { type ChainManifest, HistoryDamaged } from '#core/chain/chain.ts';
+import { type Backlog, getRecoveryPointTime, type Replacement } from '#core/chain/observations.ts';
+import { ChainDamaged } from '#core/sets/manifest.ts';
+import type { Vault } from '#core/vault.ts';
+import { createViolation, type Finding } from '#core/verify/proof.ts';
+import { mapConcurrent } from '#io/async/map-concurrent.ts';
+import { toColdFindings } from '#vault/access/cold.ts';
+import { readAgreementTime, readFinalBlockReplacement, readObservations } from '#vault/chain/observations.ts';
+import { type ChainState, readChainState } from '#vault/chain/state.ts';
+import { getChainPrefix } from '#vault/layout/layout.ts';
+import type { Document } from '#vault/logs/documents.ts';
+import { readOrAddFinding } from '#vault/logs/verify-log.ts';
 import { type NodeBackupStatus, readNewestAttempts, readNewestDrillRecords } from '../node-status.ts';
 
 /** The state of a chain's backup, read from the vault. */

@@ -3,29 +3,19 @@ import { statSync } from 'node:fs';
 import { readdir, readFile, stat } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { Readable } from 'node:stream';
-import {
-  type FileContents,
-  formatNodeId,
-  MAX_NODE_FILE_BYTES,
-  type StoredNodeFile,
-} from '../../../core/chain/identity.ts';
-import { defineError, ignoreError, LedgerholdError, readOrElse } from '../../../core/errors.ts';
-import type { ByteFilter } from '../../../core/ports.ts';
-import { decodeText } from '../../../core/text/decode-text.ts';
-import { formatBytes } from '../../../core/text/format-bytes.ts';
-import { readAllBytes } from '../../../io/streams/chunks.ts';
-import {
-  FileTooLarge,
-  FileUnreadable,
-  getFileErrorCodeOrFallback,
-  ignoreMissingFile,
-} from '../../../io/system/file-errors.ts';
-import { deriveNodeId } from '../../../protocols/ethereum/nodes/node-id.ts';
-import { type EthereumNode, listOwnFiles } from '../../../protocols/schema/chain-node.ts';
-import { appendIdentityRecord, NODE_FILES } from '../../../vault/chain/identity.ts';
-import { recordNodeFileAccess } from '../../../vault/chain/node-file-access.ts';
-import { type NodeFileProblem, openNodeFileProblems } from '../../../vault/chain/node-file-problems.ts';
-import { resolveTrustedKeys, type SigningPorts } from '../../../vault/logs/trust.ts';
+import { type FileContents, formatNodeId, MAX_NODE_FILE_BYTES, type StoredNodeFile } from '#core/chain/identity.ts';
+import { defineError, ignoreError, LedgerholdError, readOrElse } from '#core/errors.ts';
+import type { ByteFilter } from '#core/ports.ts';
+import { decodeText } from '#core/text/decode-text.ts';
+import { formatBytes } from '#core/text/format-bytes.ts';
+import { readAllBytes } from '#io/streams/chunks.ts';
+import { FileTooLarge, FileUnreadable, getFileErrorCodeOrFallback, ignoreMissingFile } from '#io/system/file-errors.ts';
+import { deriveNodeId } from '#protocols/ethereum/nodes/node-id.ts';
+import { type EthereumNode, listOwnFiles } from '#protocols/schema/chain-node.ts';
+import { appendIdentityRecord, NODE_FILES } from '#vault/chain/identity.ts';
+import { recordNodeFileAccess } from '#vault/chain/node-file-access.ts';
+import { type NodeFileProblem, openNodeFileProblems } from '#vault/chain/node-file-problems.ts';
+import { resolveTrustedKeys, type SigningPorts } from '#vault/logs/trust.ts';
 import { type LoadedConfig, openEncryption, openSigner } from '../../shared/config.ts';
 import { readConfigPublicKeys } from '../../shared/signing-keys.ts';
 import { readMacKey } from '../store-config.ts';
@@ -135,7 +125,7 @@ async function storeIfChanged(
   const encrypt =
     recipients === undefined
       ? encryption.filter({ network, node: chain.name, content: 'node-file' })
-      : (await import('../../../io/crypto/age-secret.ts')).createSecretEncryption(recipients, secret);
+      : (await import('#io/crypto/age-secret.ts')).createSecretEncryption(recipients, secret);
   const encrypted = await readAllBytes(encrypt(Readable.from([Buffer.from(JSON.stringify(contents))])));
   await appendIdentityRecord({ ...ports, signer: await openSigner(ctx) }, NODE_FILES, {
     format: 'ledgerhold/chain-node-file/1',
@@ -189,9 +179,7 @@ export async function openWithOriginal(ctx: LoadedConfig, record: StoredNodeFile
   const original = await readContents(ctx.path(path), id !== undefined).catch(() => undefined);
   if (original === undefined || encoding !== 'age') return undefined;
   const { mac, secret } = await deriveFromContents(ctx, path, original.contents);
-  return mac === record.mac
-    ? (await import('../../../io/crypto/age-secret.ts')).createSecretDecryption(secret)
-    : undefined;
+  return mac === record.mac ? (await import('#io/crypto/age-secret.ts')).createSecretDecryption(secret) : undefined;
 }
 
 /** Whether the key has its backup in the stored version of this entry of `restore.files`. */

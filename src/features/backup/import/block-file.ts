@@ -1,15 +1,15 @@
 import { join } from 'node:path';
-import type { EthereumNode } from '../../../config/nodes.ts';
-import { ChainRecord, type ChainRun, type EndEvidence } from '../../../core/chain/chain.ts';
-import { formatCount } from '../../../core/text/format-count.ts';
-import type { Vault } from '../../../core/vault.ts';
-import { openDecompressed } from '../../../io/compression/decompressed-file.ts';
-import { splitBlocks } from '../../../protocols/ethereum/blocks/split-blocks.ts';
-import type { ChainSource } from '../../../protocols/ethereum/nodes/chain-source.ts';
-import { buildChainRecord, storeChainFile, verifyStoredChainFile } from '../../../vault/chain/store-file.ts';
-import { openFileSeals } from '../../../vault/chain/validator-states.ts';
-import { getRecordKey } from '../../../vault/layout/layout.ts';
-import { type Document, putDocumentIfAbsent, readDocument } from '../../../vault/logs/documents.ts';
+import type { EthereumNode } from '#config/nodes.ts';
+import { ChainRecord, type ChainRun, type EndEvidence } from '#core/chain/chain.ts';
+import { formatCount } from '#core/text/format-count.ts';
+import type { Vault } from '#core/vault.ts';
+import { openDecompressed } from '#io/compression/decompressed-file.ts';
+import { splitBlocks } from '#protocols/ethereum/blocks/split-blocks.ts';
+import type { ChainSource } from '#protocols/ethereum/nodes/chain-source.ts';
+import { buildChainRecord, storeChainFile, verifyStoredChainFile } from '#vault/chain/store-file.ts';
+import { openFileSeals } from '#vault/chain/validator-states.ts';
+import { getRecordKey } from '#vault/layout/layout.ts';
+import { type Document, putDocumentIfAbsent, readDocument } from '#vault/logs/documents.ts';
 import type { BaseContext } from '../../shared/context.ts';
 import type { KaleidoHistoryEntry } from './history-file.ts';
 

@@ -1,19 +1,15 @@
 import { stat } from 'node:fs/promises';
 import { basename } from 'node:path';
-import type { SetNode } from '../../../config/nodes.ts';
-import { type Instant, toInstant } from '../../../core/names.ts';
-import { evaluateInvariants, isOrderOnly, OrderViolated, type Reading } from '../../../core/sets/positions.ts';
-import { parseUserTime } from '../../../core/time/parse-time.ts';
-import { detectDumpFormat } from '../../../io/postgres/dumps/dump-file.ts';
-import {
-  storeDumpFileAsCapture,
-  type VerifiedDumpFile,
-  verifyGivenDump,
-} from '../../../io/postgres/imports/given-dump.ts';
-import { buildPruningNotes, PRUNING_QUERIES } from '../../../protocols/canton/pruning.ts';
-import { buildSchemaNotes, readSchema, SCHEMA_QUERIES } from '../../../protocols/canton/schema.ts';
-import { createValidatingPositionReader } from '../../../protocols/readers/position-reader.ts';
-import { getSetLedger } from '../../../protocols/registry.ts';
+import type { SetNode } from '#config/nodes.ts';
+import { type Instant, toInstant } from '#core/names.ts';
+import { evaluateInvariants, isOrderOnly, OrderViolated, type Reading } from '#core/sets/positions.ts';
+import { parseUserTime } from '#core/time/parse-time.ts';
+import { detectDumpFormat } from '#io/postgres/dumps/dump-file.ts';
+import { storeDumpFileAsCapture, type VerifiedDumpFile, verifyGivenDump } from '#io/postgres/imports/given-dump.ts';
+import { buildPruningNotes, PRUNING_QUERIES } from '#protocols/canton/pruning.ts';
+import { buildSchemaNotes, readSchema, SCHEMA_QUERIES } from '#protocols/canton/schema.ts';
+import { createValidatingPositionReader } from '#protocols/readers/position-reader.ts';
+import { getSetLedger } from '#protocols/registry.ts';
 import type { Context } from '../../shared/context.ts';
 import { type PreparedNode, prepareSetNode } from '../../shared/nodes.ts';
 import { parseRequestTime } from '../../shared/requests/request-time.ts';

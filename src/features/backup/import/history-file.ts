@@ -1,9 +1,9 @@
-import { HistoryDamaged } from '../../../core/chain/chain.ts';
-import { MAX_JSON_FILE_BYTES } from '../../../core/parsing/input-limits.ts';
-import { describeJsonError, tryParseJson } from '../../../core/parsing/json.ts';
-import { describeSchemaError } from '../../../core/parsing/schema-error.ts';
-import { readTextFile } from '../../../io/system/text-file.ts';
-import { KaleidoHistory } from '../../../protocols/ethereum/kaleido.ts';
+import { HistoryDamaged } from '#core/chain/chain.ts';
+import { MAX_JSON_FILE_BYTES } from '#core/parsing/input-limits.ts';
+import { describeJsonError, tryParseJson } from '#core/parsing/json.ts';
+import { describeSchemaError } from '#core/parsing/schema-error.ts';
+import { readTextFile } from '#io/system/text-file.ts';
+import { KaleidoHistory } from '#protocols/ethereum/kaleido.ts';
 import { UsageError } from '../../shared/usage-error.ts';
 
 export type KaleidoHistoryEntry = KaleidoHistory['history'][number];

@@ -1,4 +1,4 @@
-import { isChainNode } from '../../../config/order.ts';
+import { isChainNode } from '#config/order.ts';
 import {
   AnotherChain,
   type ChainAgreement,
@@ -6,22 +6,22 @@ import {
   type ChainRecord,
   ChainRun,
   type EndEvidence,
-} from '../../../core/chain/chain.ts';
-import { defineError } from '../../../core/errors.ts';
-import { Fence, Slot } from '../../../core/names.ts';
-import { toSlot } from '../../../core/time/schedule.ts';
-import type { Vault } from '../../../core/vault.ts';
-import { createLeaseHolderId, isHolderProcessCertainlyDead } from '../../../local/holder.ts';
-import type { ChainSource } from '../../../protocols/ethereum/nodes/chain-source.ts';
-import { readHistory } from '../../../vault/chain/history.ts';
-import { requireAgreement } from '../../../vault/chain/run-records.ts';
-import { readSealFinding, recordSealEvidence } from '../../../vault/chain/seal-evidence.ts';
-import { sealNextChainManifest } from '../../../vault/chain/seal-history.ts';
-import { getAgreementKey } from '../../../vault/layout/layout.ts';
-import { type Document, putDocumentIfAbsent } from '../../../vault/logs/documents.ts';
-import { initOrAssertVaultNetwork } from '../../../vault/logs/format.ts';
-import { HISTORY } from '../../../vault/logs/manifest-log.ts';
-import { claimSlotLease, confirmLease, endLeaseIfHeld } from '../../../vault/records/leases.ts';
+} from '#core/chain/chain.ts';
+import { defineError } from '#core/errors.ts';
+import { Fence, Slot } from '#core/names.ts';
+import { toSlot } from '#core/time/schedule.ts';
+import type { Vault } from '#core/vault.ts';
+import { createLeaseHolderId, isHolderProcessCertainlyDead } from '#local/holder.ts';
+import type { ChainSource } from '#protocols/ethereum/nodes/chain-source.ts';
+import { readHistory } from '#vault/chain/history.ts';
+import { requireAgreement } from '#vault/chain/run-records.ts';
+import { readSealFinding, recordSealEvidence } from '#vault/chain/seal-evidence.ts';
+import { sealNextChainManifest } from '#vault/chain/seal-history.ts';
+import { getAgreementKey } from '#vault/layout/layout.ts';
+import { type Document, putDocumentIfAbsent } from '#vault/logs/documents.ts';
+import { initOrAssertVaultNetwork } from '#vault/logs/format.ts';
+import { HISTORY } from '#vault/logs/manifest-log.ts';
+import { claimSlotLease, confirmLease, endLeaseIfHeld } from '#vault/records/leases.ts';
 import { openSigner, requireNamedOrOnlyNode } from '../../shared/config.ts';
 import type { Context } from '../../shared/context.ts';
 import { UsageError } from '../../shared/usage-error.ts';

@@ -1,20 +1,20 @@
-import { agreeEnd } from '../../../../lambdas/agree-end/contract.ts';
-import { run as runAgreeEnd } from '../../../../lambdas/agree-end/run.ts';
-import { claimChainSlot } from '../../../../lambdas/claim-chain-slot/contract.ts';
-import { run as runClaimChainSlot } from '../../../../lambdas/claim-chain-slot/run.ts';
-import { exportRange } from '../../../../lambdas/export-range/contract.ts';
-import { type ExportPorts, run as runExportRange } from '../../../../lambdas/export-range/run.ts';
-import { failRun } from '../../../../lambdas/fail-run/contract.ts';
-import { run as runFailRun } from '../../../../lambdas/fail-run/run.ts';
-import { planRanges } from '../../../../lambdas/plan-ranges/contract.ts';
-import { type PlanRangesPorts, run as runPlanRanges } from '../../../../lambdas/plan-ranges/run.ts';
-import { sealChain, selectSealSettings } from '../../../../lambdas/seal-chain/contract.ts';
-import { run as runSealChain, type SealChainPorts } from '../../../../lambdas/seal-chain/run.ts';
-import type { EthereumNode } from '../../../config/nodes.ts';
-import type { Config } from '../../../config/schema.ts';
-import { type ChainRun, NodeUnavailable } from '../../../core/chain/chain.ts';
-import type { OutputOf, OutputsOf } from '../../../core/step.ts';
-import type { KeySecrets } from '../../../vault/chain/key-secrets.ts';
+import type { EthereumNode } from '#config/nodes.ts';
+import type { Config } from '#config/schema.ts';
+import { type ChainRun, NodeUnavailable } from '#core/chain/chain.ts';
+import type { OutputOf, OutputsOf } from '#core/step.ts';
+import { agreeEnd } from '#lambdas/agree-end/contract.ts';
+import { run as runAgreeEnd } from '#lambdas/agree-end/run.ts';
+import { claimChainSlot } from '#lambdas/claim-chain-slot/contract.ts';
+import { run as runClaimChainSlot } from '#lambdas/claim-chain-slot/run.ts';
+import { exportRange } from '#lambdas/export-range/contract.ts';
+import { type ExportPorts, run as runExportRange } from '#lambdas/export-range/run.ts';
+import { failRun } from '#lambdas/fail-run/contract.ts';
+import { run as runFailRun } from '#lambdas/fail-run/run.ts';
+import { planRanges } from '#lambdas/plan-ranges/contract.ts';
+import { type PlanRangesPorts, run as runPlanRanges } from '#lambdas/plan-ranges/run.ts';
+import { sealChain, selectSealSettings } from '#lambdas/seal-chain/contract.ts';
+import { run as runSealChain, type SealChainPorts } from '#lambdas/seal-chain/run.ts';
+import type { KeySecrets } from '#vault/chain/key-secrets.ts';
 import type { RuntimeEvent } from './local-step.ts';
 import { createLocalWorkflowRuntime, defineLocalStep, type WorkflowOptions } from './runtime.ts';
 
@@ -24,7 +24,7 @@ export type ChainRuntimePorts = Omit<SealChainPorts & ExportPorts & PlanRangesPo
 /** The chain's secrets with validators' keys, which this machine reads with its own credentials. */
 export function openKeySecrets(config: Config, chain: EthereumNode): KeySecrets {
   const { keySecrets: arns = [], recipients = [] } = selectSealSettings(config, chain);
-  const read = async (arn: string) => (await import('../../../aws/secrets/key-secrets.ts')).readSecretVersion(arn);
+  const read = async (arn: string) => (await import('#aws/secrets/key-secrets.ts')).readSecretVersion(arn);
 
   return { arns, recipients, read };
 }

@@ -1,4 +1,4 @@
-import type { AslState, States } from '../../../core/aws/allowed-asl.ts';
+import type { AslState, States } from '#core/aws/allowed-asl.ts';
 
 /** The input of a state's handler: the whole state, and the handler's own part. */
 export interface HandlerInput {

@@ -1,4 +1,4 @@
-import { defineError } from '../../../core/errors.ts';
+import { defineError } from '#core/errors.ts';
 
 /** A definition and its steps do not match. */
 export const StepsDoNotFit = defineError('StepsDoNotFit', 'refused');

@@ -1,9 +1,9 @@
 import { ExecutionError, StateMachine, type StateMachineDefinition } from 'aws-local-stepfunctions';
-import { type AllowedMachine, type AslState, findReachableStates, type States } from '../../../core/aws/allowed-asl.ts';
-import { parseStepInput, parseStepOutput } from '../../../core/step.ts';
-import { mapAbortable } from '../../../io/async/map-concurrent.ts';
-import { hasWaitedWithin } from '../../../io/async/outages.ts';
-import { pause, startAbortTimer } from '../../../local/timers.ts';
+import { type AllowedMachine, type AslState, findReachableStates, type States } from '#core/aws/allowed-asl.ts';
+import { parseStepInput, parseStepOutput } from '#core/step.ts';
+import { mapAbortable } from '#io/async/map-concurrent.ts';
+import { hasWaitedWithin } from '#io/async/outages.ts';
+import { pause, startAbortTimer } from '#local/timers.ts';
 import { buildMapItemStateMachine, type HandlerInput, toEngineStates } from './engine-form.ts';
 import { createGivenUpError, RunTimedOut, StateTooLarge, StepTimedOut, TaskError } from './errors.ts';
 import type { LocalStep, RuntimeEvent } from './local-step.ts';

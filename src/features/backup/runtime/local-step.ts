@@ -1,4 +1,4 @@
-import type { AnyStep } from '../../../core/step.ts';
+import type { AnyStep } from '#core/step.ts';
 
 /** A contract and its implementation. When `signal` aborts, the step should end soon, with any error. */
 export interface LocalStep {

@@ -1,6 +1,6 @@
-import { type AllowedMachine, parseAllowedMachine, type States } from '../../../core/aws/allowed-asl.ts';
-import { type AnyStep, type InputOf, type OutputOf, toCamelCase } from '../../../core/step.ts';
-import { markHolderFailed } from '../../../local/holder.ts';
+import { type AllowedMachine, parseAllowedMachine, type States } from '#core/aws/allowed-asl.ts';
+import { type AnyStep, type InputOf, type OutputOf, toCamelCase } from '#core/step.ts';
+import { markHolderFailed } from '#local/holder.ts';
 import { StepsDoNotFit } from './errors.ts';
 import { executeWorkflow, getStepName } from './execution.ts';
 import type { LocalStep, RuntimeEvent } from './local-step.ts';

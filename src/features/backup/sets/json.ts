@@ -1,8 +1,8 @@
 import * as z from 'zod';
-import { AbsentIdentities, findIdentitiesAbsence, getIdentitiesState } from '../../../core/sets/absent-identities.ts';
-import { getSetBytes } from '../../../core/sets/chunks.ts';
-import { Manifest } from '../../../core/sets/manifest.ts';
-import { Comparison } from '../../../core/sets/positions.ts';
+import { AbsentIdentities, findIdentitiesAbsence, getIdentitiesState } from '#core/sets/absent-identities.ts';
+import { getSetBytes } from '#core/sets/chunks.ts';
+import { Manifest } from '#core/sets/manifest.ts';
+import { Comparison } from '#core/sets/positions.ts';
 import type { Json } from '../../shared/json.ts';
 import { runFields, toRunJson } from '../run-json.ts';
 import type { SetBackup } from './backup.ts';

@@ -1,7 +1,7 @@
-import type { SetNode } from '../../../config/nodes.ts';
-import { getComponents, toRunComponent } from '../../../config/order.ts';
-import type { Config } from '../../../config/schema.ts';
-import type { Run } from '../../../core/sets/run.ts';
+import type { SetNode } from '#config/nodes.ts';
+import { getComponents, toRunComponent } from '#config/order.ts';
+import type { Config } from '#config/schema.ts';
+import type { Run } from '#core/sets/run.ts';
 import type { Context } from '../../shared/context.ts';
 import { openVault } from '../../shared/vaults.ts';
 import { openExecutionsClientForNode } from '../open-executions.ts';

@@ -1,8 +1,8 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { VolumeSnapshotContext } from '../../../core/sets/volumes.ts';
-import { type PostgresSource, parseConnection } from '../../../io/postgres/connection.ts';
-import { openSession, queryRequiredValue } from '../../../io/postgres/sessions/session.ts';
-import { formatVolumeLocation } from '../../../protocols/schema/volumes.ts';
+import type { VolumeSnapshotContext } from '#core/sets/volumes.ts';
+import { type PostgresSource, parseConnection } from '#io/postgres/connection.ts';
+import { openSession, queryRequiredValue } from '#io/postgres/sessions/session.ts';
+import { formatVolumeLocation } from '#protocols/schema/volumes.ts';
 import { getDatabaseVolumes } from '../../shared/inventory/node-snapshots.ts';
 import type { PreparedNode } from '../../shared/nodes.ts';
 import type { LocalCapture } from '../capture/captures.ts';

@@ -1,15 +1,15 @@
-import { type CheckFinding, toFailFinding } from '../../../core/checks/results.ts';
-import { getErrorMessage } from '../../../core/errors.ts';
-import type { PendingSnapshot, VolumeFile, VolumeSnapshotContext } from '../../../core/sets/volumes.ts';
-import type { Vault } from '../../../core/vault.ts';
-import { type PostgresSource, parseConnection } from '../../../io/postgres/connection.ts';
-import { isDataOnEbsVolume } from '../../../io/postgres/sessions/data-device.ts';
-import { openSession } from '../../../io/postgres/sessions/session.ts';
-import { WrongVolume } from '../../../io/volumes/errors.ts';
-import { createKubectl } from '../../../io/volumes/kubectl.ts';
-import { assertClaimCanBeSnapshotted, type InspectedServer } from '../../../io/volumes/preflight.ts';
-import type { ClaimedVolume, ConfiguredEbs, Volume } from '../../../protocols/schema/volumes.ts';
-import { readManifestsNewestFirst } from '../../../vault/sets/newest.ts';
+import { type CheckFinding, toFailFinding } from '#core/checks/results.ts';
+import { getErrorMessage } from '#core/errors.ts';
+import type { PendingSnapshot, VolumeFile, VolumeSnapshotContext } from '#core/sets/volumes.ts';
+import type { Vault } from '#core/vault.ts';
+import { type PostgresSource, parseConnection } from '#io/postgres/connection.ts';
+import { isDataOnEbsVolume } from '#io/postgres/sessions/data-device.ts';
+import { openSession } from '#io/postgres/sessions/session.ts';
+import { WrongVolume } from '#io/volumes/errors.ts';
+import { createKubectl } from '#io/volumes/kubectl.ts';
+import { assertClaimCanBeSnapshotted, type InspectedServer } from '#io/volumes/preflight.ts';
+import type { ClaimedVolume, ConfiguredEbs, Volume } from '#protocols/schema/volumes.ts';
+import { readManifestsNewestFirst } from '#vault/sets/newest.ts';
 import {
   inspectPostgresForSnapshot,
   snapshotKubernetesVolumes,
@@ -17,7 +17,7 @@ import {
 } from '../capture/volumes.ts';
 
 /** Opens the EBS client. The AWS SDK is loaded only when a config has an EBS volume. */
-export const openEbs = async () => (await import('../../../aws/volumes/open.ts')).createEbsSnapshotOperations();
+export const openEbs = async () => (await import('#aws/volumes/open.ts')).createEbsSnapshotOperations();
 
 /** Rejects if no snapshot of the volume can be taken. Resolves to what would stand in the way of a restore. */
 export async function assertVolumeCanBeSnapshotted(

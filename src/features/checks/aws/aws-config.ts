@@ -1,9 +1,9 @@
-import { findLongCopyQueues } from '../../../config/aws/copy-queue.ts';
-import { findAwsProblems } from '../../../config/aws/problems.ts';
-import { hasAdoptedVault } from '../../../config/aws/second-account.ts';
-import { findSecretVersionOverruns } from '../../../config/aws/secret-versions.ts';
-import type { Config } from '../../../config/schema.ts';
-import type { CheckFinding } from '../../../core/checks/results.ts';
+import { findLongCopyQueues } from '#config/aws/copy-queue.ts';
+import { findAwsProblems } from '#config/aws/problems.ts';
+import { hasAdoptedVault } from '#config/aws/second-account.ts';
+import { findSecretVersionOverruns } from '#config/aws/secret-versions.ts';
+import type { Config } from '#config/schema.ts';
+import type { CheckFinding } from '#core/checks/results.ts';
 
 interface AwsConfigContext {
   readonly config: Config;

@@ -1,14 +1,14 @@
-import type { BucketAddress } from '../../../aws/open.ts';
-import type { inspectLifecycleByAddress } from '../../../aws/open-bucket.ts';
-import type { BucketProtectionSettings } from '../../../aws/s3/bucket-state.ts';
+import type { BucketAddress } from '#aws/open.ts';
+import type { inspectLifecycleByAddress } from '#aws/open-bucket.ts';
+import type { BucketProtectionSettings } from '#aws/s3/bucket-state.ts';
 import {
   type CheckFinding,
   toFailFinding,
   toOkFinding,
   toSkippedFinding,
   toWarnFinding,
-} from '../../../core/checks/results.ts';
-import { VaultUnavailable } from '../../../core/vault.ts';
+} from '#core/checks/results.ts';
+import { VaultUnavailable } from '#core/vault.ts';
 import { toStoreSources } from '../../shared/vaults.ts';
 import type { Check } from '../check.ts';
 
@@ -16,7 +16,7 @@ import type { Check } from '../check.ts';
 export type BucketInspector = (address: BucketAddress) => Promise<BucketProtectionSettings>;
 
 export const inspectBucketLifecycle: typeof inspectLifecycleByAddress = async (address) =>
-  (await import('../../../aws/open-bucket.ts')).inspectLifecycleByAddress(address);
+  (await import('#aws/open-bucket.ts')).inspectLifecycleByAddress(address);
 
 /** Checks the owner, versioning and lifecycle rules of the vault's bucket, and Object Lock if a deployment needs it. */
 export const createBucketCheck = (
@@ -31,10 +31,10 @@ export const createBucketCheck = (
     if (s3 === undefined) return [];
     const account = s3.account ?? config.aws?.account;
     const inspect = await loadInspector();
-    const { toCredentialsReader } = await import('../../../stores/s3/open.ts');
+    const { toCredentialsReader } = await import('#stores/s3/open.ts');
     const address = { ...s3, ...toCredentialsReader(s3, toStoreSources(ctx)), account };
     const found = await inspect(address).catch(async (error: unknown) => {
-      const { getHttpStatus } = await import('../../../aws/s3/errors.ts');
+      const { getHttpStatus } = await import('#aws/s3/errors.ts');
       const isRefused = error instanceof VaultUnavailable && getHttpStatus(error.cause) === 403;
       // Self-hosted backups work without these settings, and other checks test the access that they do need.
       if (!isRefused || config.aws !== undefined) throw error;
@@ -60,7 +60,7 @@ export const createBucketCheck = (
 
 /** The `doctor` check of the vault's S3 bucket. The AWS SDK is imported only if the vault is a bucket. */
 export const bucketCheck = createBucketCheck(
-  async () => (await import('../../../aws/open-bucket.ts')).fetchProtectionSettingsByAddress,
+  async () => (await import('#aws/open-bucket.ts')).fetchProtectionSettingsByAddress,
   inspectBucketLifecycle,
 );
 

@@ -1,7 +1,7 @@
-import { planDrillTasks } from '../../../config/aws/drill-tasks.ts';
-import { getDrilledNodes } from '../../../config/aws/drilled-nodes.ts';
-import { advise, setting } from '../../../core/checks/remedy.ts';
-import { toOkFinding, toWarnFinding } from '../../../core/checks/results.ts';
+import { planDrillTasks } from '#config/aws/drill-tasks.ts';
+import { getDrilledNodes } from '#config/aws/drilled-nodes.ts';
+import { advise, setting } from '#core/checks/remedy.ts';
+import { toOkFinding, toWarnFinding } from '#core/checks/results.ts';
 import type { AccountCheck } from '../check.ts';
 
 /** Checks that AWS drills every enabled node, if the config has `aws.drills`. */

@@ -1,19 +1,15 @@
-import type { CheckFinding } from '../../../core/checks/results.ts';
-import { ignoreError, ignoreViolation } from '../../../core/errors.ts';
-import { listSnapshotReferences } from '../../../core/kinds/rds.ts';
-import { ColdObject, NoSuchKey, type Vault } from '../../../core/vault.ts';
-import { mapConcurrent } from '../../../io/async/map-concurrent.ts';
-import type { Inspector } from '../../../vault/checks/inspect.ts';
-import { checkKmsKeys, type KeyPorts } from '../../../vault/checks/keys.ts';
-import type { CheckedNode } from '../../../vault/checks/ports.ts';
-import { listUncopiedComponents, readSnapshotCopyRecord } from '../../../vault/copies/usable-copy.ts';
-import { UnknownFormat } from '../../../vault/logs/documents.ts';
-import {
-  createCachedRetainedSetsReader,
-  readKeysOfSets,
-  sampleRetainedSets,
-} from '../../../vault/rotation/retained-sets.ts';
-import { readSnapshotReference } from '../../../vault/sets/snapshot-reference.ts';
+import type { CheckFinding } from '#core/checks/results.ts';
+import { ignoreError, ignoreViolation } from '#core/errors.ts';
+import { listSnapshotReferences } from '#core/kinds/rds.ts';
+import { ColdObject, NoSuchKey, type Vault } from '#core/vault.ts';
+import { mapConcurrent } from '#io/async/map-concurrent.ts';
+import type { Inspector } from '#vault/checks/inspect.ts';
+import { checkKmsKeys, type KeyPorts } from '#vault/checks/keys.ts';
+import type { CheckedNode } from '#vault/checks/ports.ts';
+import { listUncopiedComponents, readSnapshotCopyRecord } from '#vault/copies/usable-copy.ts';
+import { UnknownFormat } from '#vault/logs/documents.ts';
+import { createCachedRetainedSetsReader, readKeysOfSets, sampleRetainedSets } from '#vault/rotation/retained-sets.ts';
+import { readSnapshotReference } from '#vault/sets/snapshot-reference.ts';
 import type { VaultContext } from '../../shared/context.ts';
 
 /**
@@ -42,8 +38,7 @@ export const checkKeysOfSets = (
   checkKmsKeys({ inspectKey, listRetainedSets: () => readKeysOfSets(vault, sets, movedTo) });
 
 /** Loads the AWS SDK only if a backup needs a key. */
-const inspectKey: KeyPorts['inspectKey'] = async (key) =>
-  (await import('../../../aws/open.ts')).openKeyInspector()(key);
+const inspectKey: KeyPorts['inspectKey'] = async (key) => (await import('#aws/open.ts')).openKeyInspector()(key);
 
 async function listSnapshotKeys(node: CheckedNode, inspector: Inspector): Promise<string[]> {
   const { vault } = inspector;

@@ -1,9 +1,9 @@
-import type { LambdaConcurrency } from '../../../aws/account/lambda-concurrency.ts';
-import type { AnyNode } from '../../../config/nodes.ts';
-import { isSetNode } from '../../../config/order.ts';
-import type { Config } from '../../../config/schema.ts';
-import { type CheckFinding, toOkFinding, toSkippedFinding, toWarnFinding } from '../../../core/checks/results.ts';
-import { sum } from '../../../core/cost/month.ts';
+import type { LambdaConcurrency } from '#aws/account/lambda-concurrency.ts';
+import type { AnyNode } from '#config/nodes.ts';
+import { isSetNode } from '#config/order.ts';
+import type { Config } from '#config/schema.ts';
+import { type CheckFinding, toOkFinding, toSkippedFinding, toWarnFinding } from '#core/checks/results.ts';
+import { sum } from '#core/cost/month.ts';
 import type { AccountCheck } from '../check.ts';
 
 /** Retention takes four nodes at a time. The watchdog, the read-back, the copies and the other schedules take the rest. */
@@ -52,7 +52,7 @@ export const lambdaConcurrencyCheck: AccountCheck = {
 
     const { region } = config.aws;
     const needed = estimatePeakInvocations(config);
-    const { fetchLambdaConcurrency } = await import('../../../aws/account/lambda-concurrency.ts');
+    const { fetchLambdaConcurrency } = await import('#aws/account/lambda-concurrency.ts');
     const found = await fetchLambdaConcurrency(region);
     if (typeof found !== 'string') return [judgeConcurrency(found, needed, region)];
 

@@ -1,5 +1,5 @@
-import { describeMissingProbe, lacksProbe } from '../../../config/aws/probes.ts';
-import { toSkippedFinding } from '../../../core/checks/results.ts';
+import { describeMissingProbe, lacksProbe } from '#config/aws/probes.ts';
+import { toSkippedFinding } from '#core/checks/results.ts';
 import type { Check } from '../check.ts';
 
 /** Says what goes unchecked for RDS databases without a probe. */

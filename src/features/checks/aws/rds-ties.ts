@@ -1,10 +1,5 @@
-import { type CheckFinding, checkUnlessUnread, toOkFinding, toSkippedFinding } from '../../../core/checks/results.ts';
-import {
-  type DatabaseTies,
-  describeTie,
-  describeUncheckedTie,
-  explainFixedName,
-} from '../../../core/restore/rds-ties.ts';
+import { type CheckFinding, checkUnlessUnread, toOkFinding, toSkippedFinding } from '#core/checks/results.ts';
+import { type DatabaseTies, describeTie, describeUncheckedTie, explainFixedName } from '#core/restore/rds-ties.ts';
 import { listSnapshotSources } from '../../backup/snapshot-sources.ts';
 import type { AccountCheck } from '../check.ts';
 
@@ -18,7 +13,7 @@ export const rdsTiesCheck: AccountCheck = {
   run: async ({ config, setNodes }) => {
     const sources = setNodes.flatMap((node) => listSnapshotSources(node));
     const databases = new Map(sources.map((source) => [`${source.kind} ${source.id}`, source]));
-    const rds = (await import('../../../aws/snapshots/open.ts')).openSnapshotRestorer(config.aws?.region);
+    const rds = (await import('#aws/snapshots/open.ts')).openSnapshotRestorer(config.aws?.region);
 
     const findings: CheckFinding[] = [];
     for (const { kind, id } of databases.values()) {

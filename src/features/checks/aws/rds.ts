@@ -1,16 +1,16 @@
-import type { RdsSourceFacts } from '../../../aws/snapshots/describe.ts';
-import { isSecondVaultCopiedOnAws, usesIntermediateCopies } from '../../../config/from-aws.ts';
-import type { SetNode } from '../../../config/nodes.ts';
+import type { RdsSourceFacts } from '#aws/snapshots/describe.ts';
+import { isSecondVaultCopiedOnAws, usesIntermediateCopies } from '#config/from-aws.ts';
+import type { SetNode } from '#config/nodes.ts';
 import {
   type CheckFinding,
   catchErrorAsFinding,
   toOkFinding,
   toSkippedFinding,
   toWarnFinding,
-} from '../../../core/checks/results.ts';
-import { explainWhyNotCopyable } from '../../../core/copies/copies.ts';
-import { DEFAULT_KEY_REMEDY, UNENCRYPTED_REMEDY } from '../../../core/copies/database-keys.ts';
-import { SourceUnusable } from '../../../core/snapshots/rds.ts';
+} from '#core/checks/results.ts';
+import { explainWhyNotCopyable } from '#core/copies/copies.ts';
+import { DEFAULT_KEY_REMEDY, UNENCRYPTED_REMEDY } from '#core/copies/database-keys.ts';
+import { SourceUnusable } from '#core/snapshots/rds.ts';
 import { listSnapshotSources, type SnapshotSource } from '../../backup/snapshot-sources.ts';
 import type { AccountCheck } from '../check.ts';
 
@@ -59,7 +59,7 @@ export const createRdsSnapshotReadinessCheck = (
 
 /** The check of the RDS databases. It imports the AWS SDK only if the config has such a database. */
 export const rdsCheck = createRdsSnapshotReadinessCheck(async (region) =>
-  (await import('../../../aws/snapshots/open.ts')).createRdsSourceValidator(region),
+  (await import('#aws/snapshots/open.ts')).createRdsSourceValidator(region),
 );
 
 /** Throws `SourceUnusable` if the database's snapshots cannot reach the second vault. */

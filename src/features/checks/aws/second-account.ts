@@ -1,4 +1,4 @@
-import { moveToSecondAccount, usesFormerSecondVault } from '../../../config/aws/second-account.ts';
+import { moveToSecondAccount, usesFormerSecondVault } from '#config/aws/second-account.ts';
 import {
   assignNodes,
   type CheckFinding,
@@ -7,12 +7,12 @@ import {
   toFailFinding,
   toOkFinding,
   toWarnFinding,
-} from '../../../core/checks/results.ts';
-import { NamesMissing, type RdsLocation } from '../../../core/restore/other-region.ts';
-import { chooseGroups } from '../../../core/restore/rds-groups.ts';
-import { mapNodes } from '../../../vault/access/concurrency.ts';
-import { findSnapshotsRestorableInLocation } from '../../../vault/copies/usable-copy.ts';
-import { readManifestsNewestFirst } from '../../../vault/sets/newest.ts';
+} from '#core/checks/results.ts';
+import { NamesMissing, type RdsLocation } from '#core/restore/other-region.ts';
+import { chooseGroups } from '#core/restore/rds-groups.ts';
+import { mapNodes } from '#vault/access/concurrency.ts';
+import { findSnapshotsRestorableInLocation } from '#vault/copies/usable-copy.ts';
+import { readManifestsNewestFirst } from '#vault/sets/newest.ts';
 import { findRdsComponent } from '../../restore/kinds/rds/choices.ts';
 import { placeCopy } from '../../restore/kinds/rds/other-region.ts';
 import { SnapshotGone } from '../../restore/shared/errors.ts';
@@ -47,7 +47,7 @@ async function checkNode(ctx: CheckContext, name: string): Promise<CheckFinding[
 }
 
 async function checkCopies({ config, vault }: CheckContext, node: string, place: RdsLocation): Promise<CheckFinding[]> {
-  const { openRestoreNeeds, openSnapshotRestorer } = await import('../../../aws/snapshots/open.ts');
+  const { openRestoreNeeds, openSnapshotRestorer } = await import('#aws/snapshots/open.ts');
   let lacking: readonly string[] = [];
   for await (const set of readManifestsNewestFirst(vault, node)) {
     const { snapshots, uncopied } = await findSnapshotsRestorableInLocation(vault, set, place);

@@ -1,13 +1,9 @@
-import { hasAdoptedVault } from '../../../config/aws/second-account.ts';
-import { getDeclaredQuotas } from '../../../config/aws/snapshots.ts';
-import { ALARMS } from '../../../core/alarms/alarms.ts';
-import { type CheckFinding, toFailFinding, toOkFinding, toWarnFinding } from '../../../core/checks/results.ts';
-import { describeQuotaRequest, describeSnapshotBudget } from '../../../core/retention/snapshot-budget.ts';
-import {
-  describeOverstatedQuotas,
-  getHighestQuotaPercent,
-  type SnapshotQuotas,
-} from '../../../core/snapshots/quota.ts';
+import { hasAdoptedVault } from '#config/aws/second-account.ts';
+import { getDeclaredQuotas } from '#config/aws/snapshots.ts';
+import { ALARMS } from '#core/alarms/alarms.ts';
+import { type CheckFinding, toFailFinding, toOkFinding, toWarnFinding } from '#core/checks/results.ts';
+import { describeQuotaRequest, describeSnapshotBudget } from '#core/retention/snapshot-budget.ts';
+import { describeOverstatedQuotas, getHighestQuotaPercent, type SnapshotQuotas } from '#core/snapshots/quota.ts';
 import { type CheckedBudget, computeRdsSnapshotBudgets } from '../../backup/snapshot-budget.ts';
 import type { AccountCheck } from '../check.ts';
 
@@ -58,8 +54,8 @@ function toBudgetFinding({ overrun, request, ...budget }: CheckedBudget, refuses
 /** The check of the RDS snapshot quota. It imports the AWS SDK only if the config has a database in RDS. */
 export const snapshotQuotaCheck = createSnapshotQuotaCheck(async (region) => {
   const [{ createRdsClient }, { fetchSnapshotQuotas }] = await Promise.all([
-    import('../../../aws/snapshots/client.ts'),
-    import('../../../aws/snapshots/quotas.ts'),
+    import('#aws/snapshots/client.ts'),
+    import('#aws/snapshots/quotas.ts'),
   ]);
   return fetchSnapshotQuotas(createRdsClient(region));
 });

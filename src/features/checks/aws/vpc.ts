@@ -1,6 +1,6 @@
-import { planCopyDrillTasks, planDrillTasks } from '../../../config/aws/drill-tasks.ts';
-import { getFunctionNeeds, getSecondFunctionNeeds, listTestTaskServices } from '../../../config/aws/vpc-needs.ts';
-import type { Config } from '../../../config/schema.ts';
+import { planCopyDrillTasks, planDrillTasks } from '#config/aws/drill-tasks.ts';
+import { getFunctionNeeds, getSecondFunctionNeeds, listTestTaskServices } from '#config/aws/vpc-needs.ts';
+import type { Config } from '#config/schema.ts';
 import {
   type DescribedSubnet,
   describeMissingRoutes,
@@ -10,15 +10,15 @@ import {
   MESSAGE_SERVICES,
   type RouteNeeds,
   type VpcLayout,
-} from '../../../core/aws/vpc-routes.ts';
+} from '#core/aws/vpc-routes.ts';
 import {
   type CheckFinding,
   toFailFinding,
   toOkFinding,
   toSkippedFinding,
   toWarnFinding,
-} from '../../../core/checks/results.ts';
-import { getErrorMessage } from '../../../core/errors.ts';
+} from '#core/checks/results.ts';
+import { getErrorMessage } from '#core/errors.ts';
 import type { AccountCheck } from '../check.ts';
 
 const GUIDE = 'docs/organization.md';
@@ -79,10 +79,10 @@ async function checkVpc(vpc: ConfiguredVpc): Promise<CheckFinding[]> {
   const skip = (why: string) => [toSkippedFinding('VPC_UNREAD', `not checked: ${key} (${why})`, remedy)];
 
   // Another account would see an empty VPC.
-  const { tryFetchCallerAccount } = await import('../../../aws/account/retained.ts');
+  const { tryFetchCallerAccount } = await import('#aws/account/retained.ts');
   if ((await tryFetchCallerAccount(region)) !== account) return skip(`these are not credentials of ${account}`);
 
-  const { fetchVpcLayout } = await import('../../../aws/account/vpc-layout.ts');
+  const { fetchVpcLayout } = await import('#aws/account/vpc-layout.ts');
   const layout = await fetchVpcLayout({ account, region }, id).catch(getErrorMessage);
   return typeof layout === 'string' ? skip(layout) : judgeVpc(vpc, layout);
 }

@@ -1,11 +1,8 @@
-import type { EthereumNode } from '../../../config/nodes.ts';
-import { type CheckFinding, toOkFinding, toWarnFinding } from '../../../core/checks/results.ts';
-import { sealsWithClique } from '../../../protocols/ethereum/restore/besu-versions.ts';
-import {
-  CONSENSUS_CLIENT_ADVICE,
-  describeConsensusClientGap,
-} from '../../../protocols/ethereum/restore/proof-of-stake.ts';
-import { listStorageHazards } from '../../../protocols/ethereum/restore/storage-hazards.ts';
+import type { EthereumNode } from '#config/nodes.ts';
+import { type CheckFinding, toOkFinding, toWarnFinding } from '#core/checks/results.ts';
+import { sealsWithClique } from '#protocols/ethereum/restore/besu-versions.ts';
+import { CONSENSUS_CLIENT_ADVICE, describeConsensusClientGap } from '#protocols/ethereum/restore/proof-of-stake.ts';
+import { listStorageHazards } from '#protocols/ethereum/restore/storage-hazards.ts';
 import { askClientIfInstalled, describeIncompatibility } from '../../restore/ledgers/chain/compatible-client.ts';
 import { resolveProgram } from '../../restore/ledgers/chain/settings.ts';
 import type { CheckContext } from '../check.ts';

@@ -1,5 +1,5 @@
-import type { EthereumNode } from '../../../config/nodes.ts';
-import { describeReplacedFinalBlocks } from '../../../core/chain/observations.ts';
+import type { EthereumNode } from '#config/nodes.ts';
+import { describeReplacedFinalBlocks } from '#core/chain/observations.ts';
 import {
   type CheckFinding,
   catchErrorAsFinding,
@@ -7,15 +7,15 @@ import {
   toFailFinding,
   toOkFinding,
   toWarnFinding,
-} from '../../../core/checks/results.ts';
-import { LedgerholdError, tryRead } from '../../../core/errors.ts';
-import { formatSetId } from '../../../core/names.ts';
-import { addSubject } from '../../../core/text/subject.ts';
-import type { ChainNode } from '../../../protocols/ethereum/nodes/chain-node.ts';
-import { BlockMissing, HistoryPruned } from '../../../protocols/ethereum/nodes/errors.ts';
-import { createSource } from '../../../protocols/ethereum/nodes/open-chain-source.ts';
-import { isNodeAbsent } from '../../../protocols/shared/answers.ts';
-import { type FoundEnd, findCanonicalEnd, RECONNECT_REMEDY } from '../../../vault/chain/find-end.ts';
+} from '#core/checks/results.ts';
+import { LedgerholdError, tryRead } from '#core/errors.ts';
+import { formatSetId } from '#core/names.ts';
+import { addSubject } from '#core/text/subject.ts';
+import type { ChainNode } from '#protocols/ethereum/nodes/chain-node.ts';
+import { BlockMissing, HistoryPruned } from '#protocols/ethereum/nodes/errors.ts';
+import { createSource } from '#protocols/ethereum/nodes/open-chain-source.ts';
+import { isNodeAbsent } from '#protocols/shared/answers.ts';
+import { type FoundEnd, findCanonicalEnd, RECONNECT_REMEDY } from '#vault/chain/find-end.ts';
 import { describeDissentingValidators } from '../../backup/chain/run-warnings.ts';
 import { openChainClients } from '../../backup/chain/source.ts';
 import type { Check, CheckContext } from '../check.ts';

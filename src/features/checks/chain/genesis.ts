@@ -1,6 +1,6 @@
 import { existsSync } from 'node:fs';
-import type { EthereumNode } from '../../../config/nodes.ts';
-import { advise, DEPLOY, setting } from '../../../core/checks/remedy.ts';
+import type { EthereumNode } from '#config/nodes.ts';
+import { advise, DEPLOY, setting } from '#core/checks/remedy.ts';
 import {
   type CheckFinding,
   catchErrorAsFinding,
@@ -9,17 +9,14 @@ import {
   toSkippedFinding,
   toUnreadFinding,
   toWarnFinding,
-} from '../../../core/checks/results.ts';
-import { isObject } from '../../../core/parsing/json.ts';
-import { createKeccak256 } from '../../../protocols/ethereum/blocks/keccak.ts';
-import type { ChainNode } from '../../../protocols/ethereum/nodes/chain-node.ts';
-import {
-  findGenesisDifferences,
-  findUnsupportedConsensusProblem,
-} from '../../../protocols/ethereum/restore/genesis-check.ts';
-import { describeGenesisFormError } from '../../../protocols/ethereum/seals/consensus.ts';
-import { readStoredGenesis } from '../../../vault/chain/genesis.ts';
-import { getManifestLog, readHeadManifest } from '../../../vault/logs/manifest-log.ts';
+} from '#core/checks/results.ts';
+import { isObject } from '#core/parsing/json.ts';
+import { createKeccak256 } from '#protocols/ethereum/blocks/keccak.ts';
+import type { ChainNode } from '#protocols/ethereum/nodes/chain-node.ts';
+import { findGenesisDifferences, findUnsupportedConsensusProblem } from '#protocols/ethereum/restore/genesis-check.ts';
+import { describeGenesisFormError } from '#protocols/ethereum/seals/consensus.ts';
+import { readStoredGenesis } from '#vault/chain/genesis.ts';
+import { getManifestLog, readHeadManifest } from '#vault/logs/manifest-log.ts';
 import {
   compareGenesisWithNodeRules,
   listNamedNodes,

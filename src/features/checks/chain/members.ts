@@ -1,6 +1,6 @@
-import type { Config } from '../../../config/schema.ts';
-import { assignNodes, type CheckFinding, toUnknownFinding, toWarnFinding } from '../../../core/checks/results.ts';
-import { checkMemberDeliveries, toUnreadableMemberFinding } from '../../../vault/checks/members.ts';
+import type { Config } from '#config/schema.ts';
+import { assignNodes, type CheckFinding, toUnknownFinding, toWarnFinding } from '#core/checks/results.ts';
+import { checkMemberDeliveries, toUnreadableMemberFinding } from '#vault/checks/members.ts';
 import { isMemberDisabled } from '../../members/disabled.ts';
 import { listUnregisteredMembers } from '../../members/overview.ts';
 import type { VaultReads } from '../vault-reads.ts';

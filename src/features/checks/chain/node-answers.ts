@@ -1,8 +1,8 @@
-import { NodeUnavailable } from '../../../core/chain/chain.ts';
-import type { LedgerholdError } from '../../../core/errors.ts';
-import { getRetrySecondsLeft, withRetryLimits } from '../../../io/async/retry-limits.ts';
-import { CheckTimedOut, withTimeLimit } from '../../../io/async/time-limit.ts';
-import type { ChainNode } from '../../../protocols/ethereum/nodes/chain-node.ts';
+import { NodeUnavailable } from '#core/chain/chain.ts';
+import type { LedgerholdError } from '#core/errors.ts';
+import { getRetrySecondsLeft, withRetryLimits } from '#io/async/retry-limits.ts';
+import { CheckTimedOut, withTimeLimit } from '#io/async/time-limit.ts';
+import type { ChainNode } from '#protocols/ethereum/nodes/chain-node.ts';
 
 /** The share of a check's time for the first answer of a node, within these limits. A backup waits for 30 seconds. */
 const PATIENCE = { share: 0.6, minSeconds: 5, maxSeconds: 30 };

@@ -1,14 +1,14 @@
-import type { EthereumNode } from '../../../config/nodes.ts';
+import type { EthereumNode } from '#config/nodes.ts';
 import {
   type CheckFinding,
   toFailFinding,
   toOkFinding,
   toSkippedFinding,
   toWarnFinding,
-} from '../../../core/checks/results.ts';
-import { LedgerholdError } from '../../../core/errors.ts';
-import { isWithin } from '../../../protocols/ethereum/restore/mounts.ts';
-import { hasKeySecrets } from '../../../protocols/schema/chain-node.ts';
+} from '#core/checks/results.ts';
+import { LedgerholdError } from '#core/errors.ts';
+import { isWithin } from '#protocols/ethereum/restore/mounts.ts';
+import { hasKeySecrets } from '#protocols/schema/chain-node.ts';
 import { listBackedUpPaths } from '../../backup/chain/own-node.ts';
 import { resolveDeployment } from '../../restore/deployment/open.ts';
 import { compareWithRunningNode, type NodeComparison } from '../../restore/ledgers/chain/compare-node.ts';

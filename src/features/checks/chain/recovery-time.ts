@@ -1,9 +1,9 @@
-import type { EthereumNode } from '../../../config/nodes.ts';
-import { describeRecoveryTime, isRecoverySlow, OPTIONS_STEP } from '../../../core/chain/recovery-time.ts';
-import { advise, DEPLOY, type Remedy, setting } from '../../../core/checks/remedy.ts';
-import { type CheckFinding, toWarnFinding } from '../../../core/checks/results.ts';
-import { resolveTrustedKeys } from '../../../vault/logs/trust.ts';
-import { readNewestDrillIfTrusted } from '../../../vault/sets/drills.ts';
+import type { EthereumNode } from '#config/nodes.ts';
+import { describeRecoveryTime, isRecoverySlow, OPTIONS_STEP } from '#core/chain/recovery-time.ts';
+import { advise, DEPLOY, type Remedy, setting } from '#core/checks/remedy.ts';
+import { type CheckFinding, toWarnFinding } from '#core/checks/results.ts';
+import { resolveTrustedKeys } from '#vault/logs/trust.ts';
+import { readNewestDrillIfTrusted } from '#vault/sets/drills.ts';
 import { readCurrentRecoveryTime } from '../../restore/ledgers/chain/recovery-time.ts';
 import type { Check, CheckContext } from '../check.ts';
 

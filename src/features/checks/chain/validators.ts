@@ -1,6 +1,6 @@
 import { existsSync } from 'node:fs';
-import { chooseNodeId, formatNodeId } from '../../../core/chain/identity.ts';
-import { describeSplit, SPLIT_REMEDY } from '../../../core/chain/observations.ts';
+import { chooseNodeId, formatNodeId } from '#core/chain/identity.ts';
+import { describeSplit, SPLIT_REMEDY } from '#core/chain/observations.ts';
 import {
   type CheckFinding,
   catchErrorAsFinding,
@@ -8,18 +8,18 @@ import {
   toOkFinding,
   toUnreadFinding,
   toWarnFinding,
-} from '../../../core/checks/results.ts';
-import { type LedgerholdError, readOrElse } from '../../../core/errors.ts';
-import type { ChainNode } from '../../../protocols/ethereum/nodes/chain-node.ts';
-import type { NodeHead } from '../../../protocols/ethereum/nodes/chain-source.ts';
-import { fetchConsensusHeader } from '../../../protocols/ethereum/nodes/consensus-header.ts';
-import { fetchNodeIds, fetchValidatorTest } from '../../../protocols/ethereum/nodes/node-id.ts';
-import { findSplit } from '../../../protocols/ethereum/nodes/split.ts';
-import { type EthereumNode, listOwnFiles } from '../../../protocols/schema/chain-node.ts';
-import { isNodeAbsent } from '../../../protocols/shared/answers.ts';
-import { openKeySecretProblems } from '../../../vault/chain/key-secrets.ts';
-import { openNodeFileProblems } from '../../../vault/chain/node-file-problems.ts';
-import { resolveTrustedKeys } from '../../../vault/logs/trust.ts';
+} from '#core/checks/results.ts';
+import { type LedgerholdError, readOrElse } from '#core/errors.ts';
+import type { ChainNode } from '#protocols/ethereum/nodes/chain-node.ts';
+import type { NodeHead } from '#protocols/ethereum/nodes/chain-source.ts';
+import { fetchConsensusHeader } from '#protocols/ethereum/nodes/consensus-header.ts';
+import { fetchNodeIds, fetchValidatorTest } from '#protocols/ethereum/nodes/node-id.ts';
+import { findSplit } from '#protocols/ethereum/nodes/split.ts';
+import { type EthereumNode, listOwnFiles } from '#protocols/schema/chain-node.ts';
+import { isNodeAbsent } from '#protocols/shared/answers.ts';
+import { openKeySecretProblems } from '#vault/chain/key-secrets.ts';
+import { openNodeFileProblems } from '#vault/chain/node-file-problems.ts';
+import { resolveTrustedKeys } from '#vault/logs/trust.ts';
 import {
   decryptNodeFile,
   formatOtherKeyRemedy,

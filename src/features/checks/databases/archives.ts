@@ -1,4 +1,4 @@
-import type { SetNode } from '../../../config/nodes.ts';
+import type { SetNode } from '#config/nodes.ts';
 import {
   assignNodes,
   type CheckFinding,
@@ -6,22 +6,22 @@ import {
   toFailFinding,
   toOkFinding,
   toWarnFinding,
-} from '../../../core/checks/results.ts';
-import { STALE_SECONDS } from '../../../core/evidence/queries.ts';
-import { formatIsoSeconds } from '../../../core/names.ts';
-import { formatRecoverySettingResetArgs } from '../../../core/restore/server-steps.ts';
-import { formatRepository } from '../../../core/sets/pgbackrest.ts';
-import { getLocation } from '../../../core/sets/volumes.ts';
-import { getAgeSeconds } from '../../../core/time/age.ts';
-import { type PostgresSource, parseConnection } from '../../../io/postgres/connection.ts';
-import { openSession } from '../../../io/postgres/sessions/session.ts';
-import type { Archive } from '../../../io/postgres/wal/archive.ts';
-import { readArchiver, type WalArchiverStatus } from '../../../io/postgres/wal/archiver.ts';
-import { readArchiveWaitSeconds } from '../../../io/postgres/wal/backlog.ts';
-import { ArchiveLost, createPgBackRestClient } from '../../../io/postgres/wal/backrest.ts';
-import { listBackups, type Repository } from '../../../io/postgres/wal/repository.ts';
-import { findRepositoryRisks, MAX_RETENTION } from '../../../io/postgres/wal/risks.ts';
-import { parseTimelineId } from '../../../io/postgres/wal/timelines.ts';
+} from '#core/checks/results.ts';
+import { STALE_SECONDS } from '#core/evidence/queries.ts';
+import { formatIsoSeconds } from '#core/names.ts';
+import { formatRecoverySettingResetArgs } from '#core/restore/server-steps.ts';
+import { formatRepository } from '#core/sets/pgbackrest.ts';
+import { getLocation } from '#core/sets/volumes.ts';
+import { getAgeSeconds } from '#core/time/age.ts';
+import { type PostgresSource, parseConnection } from '#io/postgres/connection.ts';
+import { openSession } from '#io/postgres/sessions/session.ts';
+import type { Archive } from '#io/postgres/wal/archive.ts';
+import { readArchiver, type WalArchiverStatus } from '#io/postgres/wal/archiver.ts';
+import { readArchiveWaitSeconds } from '#io/postgres/wal/backlog.ts';
+import { ArchiveLost, createPgBackRestClient } from '#io/postgres/wal/backrest.ts';
+import { listBackups, type Repository } from '#io/postgres/wal/repository.ts';
+import { findRepositoryRisks, MAX_RETENTION } from '#io/postgres/wal/risks.ts';
+import { parseTimelineId } from '#io/postgres/wal/timelines.ts';
 import {
   type ArchivedServer,
   findPgBackRestConfig,

@@ -1,4 +1,4 @@
-import { ProbeUnavailable } from '../../../core/aws/probe.ts';
+import { ProbeUnavailable } from '#core/aws/probe.ts';
 import {
   type CheckFinding,
   catchErrorAsFinding,
@@ -8,29 +8,25 @@ import {
   toSkippedFinding,
   toUnknownFinding,
   toWarnFinding,
-} from '../../../core/checks/results.ts';
-import { LedgerholdError } from '../../../core/errors.ts';
-import { type Facts } from '../../../core/sets/facts.ts';
-import { describeOrderOnly, type Reading } from '../../../core/sets/positions.ts';
-import { formatBytes } from '../../../core/text/format-bytes.ts';
-import { formatCounter } from '../../../core/text/format-counter.ts';
-import {
-  formatSourceWithoutCredentials,
-  type PostgresSource,
-  parseConnection,
-} from '../../../io/postgres/connection.ts';
-import { assertPgDumpAcceptsCertificates, requireCompatiblePgDump } from '../../../io/postgres/dumps/tool.ts';
-import { queryNodeRoles } from '../../../io/postgres/restores/permissions.ts';
-import { findMissingRoleMembership, listMissingCreateDbPermission } from '../../../io/postgres/restores/preflight.ts';
-import { withDatabaseServer } from '../../../io/postgres/servers/database-server.ts';
-import { openSnapshotWithoutNotes } from '../../../io/postgres/sessions/snapshot.ts';
-import { listUnreadableObjects } from '../../../io/postgres/sessions/unreadable.ts';
-import type { ToolOptions } from '../../../io/postgres/tools.ts';
-import { assertStanzaFitsServer } from '../../../io/postgres/wal/repository.ts';
-import { CONFIRM_WAL } from '../../../io/volumes/preflight.ts';
-import { createValidatingPositionReader } from '../../../protocols/readers/position-reader.ts';
-import { getSetLedger } from '../../../protocols/registry.ts';
-import { formatVolumeLocation } from '../../../protocols/schema/volumes.ts';
+} from '#core/checks/results.ts';
+import { LedgerholdError } from '#core/errors.ts';
+import { type Facts } from '#core/sets/facts.ts';
+import { describeOrderOnly, type Reading } from '#core/sets/positions.ts';
+import { formatBytes } from '#core/text/format-bytes.ts';
+import { formatCounter } from '#core/text/format-counter.ts';
+import { formatSourceWithoutCredentials, type PostgresSource, parseConnection } from '#io/postgres/connection.ts';
+import { assertPgDumpAcceptsCertificates, requireCompatiblePgDump } from '#io/postgres/dumps/tool.ts';
+import { queryNodeRoles } from '#io/postgres/restores/permissions.ts';
+import { findMissingRoleMembership, listMissingCreateDbPermission } from '#io/postgres/restores/preflight.ts';
+import { withDatabaseServer } from '#io/postgres/servers/database-server.ts';
+import { openSnapshotWithoutNotes } from '#io/postgres/sessions/snapshot.ts';
+import { listUnreadableObjects } from '#io/postgres/sessions/unreadable.ts';
+import type { ToolOptions } from '#io/postgres/tools.ts';
+import { assertStanzaFitsServer } from '#io/postgres/wal/repository.ts';
+import { CONFIRM_WAL } from '#io/volumes/preflight.ts';
+import { createValidatingPositionReader } from '#protocols/readers/position-reader.ts';
+import { getSetLedger } from '#protocols/registry.ts';
+import { formatVolumeLocation } from '#protocols/schema/volumes.ts';
 import { findSlowDumps } from '../../backup/slow-dumps.ts';
 import { checkDatabaseVolume } from '../../backup/volumes/snapshots.ts';
 import { NotTheOwner } from '../../restore/shared/errors.ts';

@@ -1,26 +1,20 @@
-import { getIntervalSeconds } from '../../../config/sets/every.ts';
-import {
-  type CheckFinding,
-  toFailFinding,
-  toOkFinding,
-  toUnreadFinding,
-  toWarnFinding,
-} from '../../../core/checks/results.ts';
-import { LedgerholdError, tryRead } from '../../../core/errors.ts';
+import { getIntervalSeconds } from '#config/sets/every.ts';
+import { type CheckFinding, toFailFinding, toOkFinding, toUnreadFinding, toWarnFinding } from '#core/checks/results.ts';
+import { LedgerholdError, tryRead } from '#core/errors.ts';
 import {
   listUnusedStandbys,
   STANDBY_WAIT_SECONDS,
   StandbyLagging,
   StandbyUnusable,
-} from '../../../core/replication/dump-standby.ts';
-import { listStandbyRisks } from '../../../core/replication/standby-settings.ts';
-import { formatSeconds } from '../../../core/time/format-seconds.ts';
-import { type Connection, formatHosts, parseConnection } from '../../../io/postgres/connection.ts';
-import { assertPgDumpAcceptsCertificates, requireCompatiblePgDump } from '../../../io/postgres/dumps/tool.ts';
-import { assertSnapshotImportable } from '../../../io/postgres/replication/standby-probes.ts';
-import { queryStandbySettings } from '../../../io/postgres/replication/standby-settings.ts';
-import { openStandbySession } from '../../../io/postgres/replication/standby-snapshot.ts';
-import { findNewestManifest } from '../../../vault/sets/newest.ts';
+} from '#core/replication/dump-standby.ts';
+import { listStandbyRisks } from '#core/replication/standby-settings.ts';
+import { formatSeconds } from '#core/time/format-seconds.ts';
+import { type Connection, formatHosts, parseConnection } from '#io/postgres/connection.ts';
+import { assertPgDumpAcceptsCertificates, requireCompatiblePgDump } from '#io/postgres/dumps/tool.ts';
+import { assertSnapshotImportable } from '#io/postgres/replication/standby-probes.ts';
+import { queryStandbySettings } from '#io/postgres/replication/standby-settings.ts';
+import { openStandbySession } from '#io/postgres/replication/standby-snapshot.ts';
+import { findNewestManifest } from '#vault/sets/newest.ts';
 import type { DumpStandby } from '../../backup/capture/standby-dumps.ts';
 import { findDumpStandby } from '../../backup/standbys.ts';
 import type { PreparedNode } from '../../shared/nodes.ts';

@@ -1,18 +1,18 @@
-import { isSetNode } from '../../../config/order.ts';
-import { type CheckFinding, toWarnFinding } from '../../../core/checks/results.ts';
-import { LedgerholdError, readOrElse } from '../../../core/errors.ts';
-import { GENERATION_ROLES } from '../../../core/sets/generations.ts';
-import { mapConcurrent } from '../../../io/async/map-concurrent.ts';
-import { type PostgresSource, setUrlDatabase } from '../../../io/postgres/connection.ts';
-import { withDatabaseServer } from '../../../io/postgres/servers/database-server.ts';
-import { isCantonLedger } from '../../../protocols/canton/ordering.ts';
+import { isSetNode } from '#config/order.ts';
+import { type CheckFinding, toWarnFinding } from '#core/checks/results.ts';
+import { LedgerholdError, readOrElse } from '#core/errors.ts';
+import { GENERATION_ROLES } from '#core/sets/generations.ts';
+import { mapConcurrent } from '#io/async/map-concurrent.ts';
+import { type PostgresSource, setUrlDatabase } from '#io/postgres/connection.ts';
+import { withDatabaseServer } from '#io/postgres/servers/database-server.ts';
+import { isCantonLedger } from '#protocols/canton/ordering.ts';
 import {
   IgnoredDatabases,
   mayNeedBackup,
   SUCCESSOR_ADVICE,
   TAKE_OR_IGNORE,
-} from '../../../protocols/canton/other-databases.ts';
-import { isUninitializedNode, RECOGNITION_QUERIES, recognizeDatabase } from '../../../protocols/canton/recognize.ts';
+} from '#protocols/canton/other-databases.ts';
+import { isUninitializedNode, RECOGNITION_QUERIES, recognizeDatabase } from '#protocols/canton/recognize.ts';
 import { withDatabaseSnapshot } from '../../restore/survey/parts.ts';
 import type { Context } from '../../shared/context.ts';
 import { type PreparedNode } from '../../shared/nodes.ts';

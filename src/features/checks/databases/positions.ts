@@ -5,16 +5,16 @@ import {
   toOkFinding,
   toUnreadDatabaseFinding,
   toWarnFinding,
-} from '../../../core/checks/results.ts';
-import { type LedgerholdError } from '../../../core/errors.ts';
-import { buildReaderSourceLinks, type Part } from '../../../core/restore/fit.ts';
-import type { ComponentReading, Counter } from '../../../core/sets/positions.ts';
-import { describeReadersBehindPruning, evaluateInvariants, getReadingIfKnown } from '../../../core/sets/positions.ts';
-import { NoSuchDatabase } from '../../../io/postgres/errors.ts';
-import type { Protocol } from '../../../protocols/protocol.ts';
-import type { SetNode } from '../../../protocols/schema/node-schema.ts';
-import { describeConflictWithAllSources } from '../../../vault/checks/fit.ts';
-import type { LivePosition } from '../../../vault/checks/ports.ts';
+} from '#core/checks/results.ts';
+import { type LedgerholdError } from '#core/errors.ts';
+import { buildReaderSourceLinks, type Part } from '#core/restore/fit.ts';
+import type { ComponentReading, Counter } from '#core/sets/positions.ts';
+import { describeReadersBehindPruning, evaluateInvariants, getReadingIfKnown } from '#core/sets/positions.ts';
+import { NoSuchDatabase } from '#io/postgres/errors.ts';
+import type { Protocol } from '#protocols/protocol.ts';
+import type { SetNode } from '#protocols/schema/node-schema.ts';
+import { describeConflictWithAllSources } from '#vault/checks/fit.ts';
+import type { LivePosition } from '#vault/checks/ports.ts';
 import {
   type ConfiguredPart,
   listConfiguredDatabasesWithInvariants,

@@ -1,4 +1,4 @@
-import type { ComponentConfig } from '../../../config/nodes.ts';
+import type { ComponentConfig } from '#config/nodes.ts';
 import {
   type CheckFinding,
   getCause,
@@ -6,23 +6,23 @@ import {
   toUnknownFinding,
   toUnreadFinding,
   toWarnFinding,
-} from '../../../core/checks/results.ts';
-import { ignoreError, LedgerholdError, readOrElse, tryRead } from '../../../core/errors.ts';
+} from '#core/checks/results.ts';
+import { ignoreError, LedgerholdError, readOrElse, tryRead } from '#core/errors.ts';
 import {
   type DetectedReplication,
   detectReplicationMode,
   listReplicationConcerns,
   type Replicated,
-} from '../../../core/replication/posture.ts';
-import { detectRdsReplication, type RdsReplicationInfo } from '../../../core/replication/rds-replication.ts';
-import { SourceUnusable } from '../../../core/snapshots/rds.ts';
-import { type PostgresSource, parseConnection } from '../../../io/postgres/connection.ts';
+} from '#core/replication/posture.ts';
+import { detectRdsReplication, type RdsReplicationInfo } from '#core/replication/rds-replication.ts';
+import { SourceUnusable } from '#core/snapshots/rds.ts';
+import { type PostgresSource, parseConnection } from '#io/postgres/connection.ts';
 import {
   type CommitCost,
   measureCommitLatencies,
   queryPrimaryReplicationStatus,
-} from '../../../io/postgres/replication/primary.ts';
-import { openSession } from '../../../io/postgres/sessions/session.ts';
+} from '#io/postgres/replication/primary.ts';
+import { openSession } from '#io/postgres/sessions/session.ts';
 import { listSnapshotSources, type SnapshotSource } from '../../backup/snapshot-sources.ts';
 import type { Environment } from '../../shared/context.ts';
 import type { PreparedNode } from '../../shared/nodes.ts';
@@ -48,7 +48,7 @@ export const createReplicationCheck = (loadTopologyReader: (region?: string) => 
 });
 
 export const replicationCheck = createReplicationCheck(async (region) => {
-  return (await import('../../../aws/snapshots/replication-topology.ts')).openTopologyReader(region);
+  return (await import('#aws/snapshots/replication-topology.ts')).openTopologyReader(region);
 });
 
 function listComponentReplicationFindings(component: Replicated, allComponents: readonly Replicated[]): CheckFinding[] {

@@ -4,24 +4,20 @@ import {
   toOkFinding,
   toSkippedFinding,
   toWarnFinding,
-} from '../../../core/checks/results.ts';
-import { readOrElse, tryRead } from '../../../core/errors.ts';
-import { findOwnGeneration } from '../../../core/sets/generations.ts';
-import { getReadingIfKnown } from '../../../core/sets/positions.ts';
-import { mapConcurrent } from '../../../io/async/map-concurrent.ts';
-import { withTimeLimit } from '../../../io/async/time-limit.ts';
-import { parseConnection } from '../../../io/postgres/connection.ts';
-import { openSession } from '../../../io/postgres/sessions/session.ts';
-import { type BlockTimes, findBlockDifference, queryBlockTimes } from '../../../protocols/canton/orderer/blocks.ts';
-import { findActiveIdentities } from '../../../protocols/canton/orderer/groups.ts';
-import { listOrdererPairs } from '../../../protocols/canton/orderer/pairs.ts';
-import {
-  describeFork,
-  SEVERAL_SEQUENCERS_GUIDE,
-  STOP_FORKED,
-} from '../../../protocols/canton/orderer/quorum-messages.ts';
-import { parseRestartNotes } from '../../../protocols/canton/orderer/state.ts';
-import type { LivePosition } from '../../../vault/checks/ports.ts';
+} from '#core/checks/results.ts';
+import { readOrElse, tryRead } from '#core/errors.ts';
+import { findOwnGeneration } from '#core/sets/generations.ts';
+import { getReadingIfKnown } from '#core/sets/positions.ts';
+import { mapConcurrent } from '#io/async/map-concurrent.ts';
+import { withTimeLimit } from '#io/async/time-limit.ts';
+import { parseConnection } from '#io/postgres/connection.ts';
+import { openSession } from '#io/postgres/sessions/session.ts';
+import { type BlockTimes, findBlockDifference, queryBlockTimes } from '#protocols/canton/orderer/blocks.ts';
+import { findActiveIdentities } from '#protocols/canton/orderer/groups.ts';
+import { listOrdererPairs } from '#protocols/canton/orderer/pairs.ts';
+import { describeFork, SEVERAL_SEQUENCERS_GUIDE, STOP_FORKED } from '#protocols/canton/orderer/quorum-messages.ts';
+import { parseRestartNotes } from '#protocols/canton/orderer/state.ts';
+import type { LivePosition } from '#vault/checks/ports.ts';
 import { listComponentsByNode } from '../../restore/survey/node-components.ts';
 import { type ConfiguredPart, listConfiguredDatabasesWithInvariants } from '../../restore/survey/parts.ts';
 import { openLiveDatabases } from '../../shared/databases/database-readers.ts';

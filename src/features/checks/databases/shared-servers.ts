@@ -1,5 +1,5 @@
-import { type CheckFinding, toSkippedFinding, toWarnFinding } from '../../../core/checks/results.ts';
-import { describeNeighbors, OTHER_DATABASES } from '../../../core/restore/neighbors.ts';
+import { type CheckFinding, toSkippedFinding, toWarnFinding } from '#core/checks/results.ts';
+import { describeNeighbors, OTHER_DATABASES } from '#core/restore/neighbors.ts';
 import { listSnapshotSources } from '../../backup/snapshot-sources.ts';
 import {
   getStorageKey,

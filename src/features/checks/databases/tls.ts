@@ -1,5 +1,5 @@
-import { type CheckFinding, toWarnFinding } from '../../../core/checks/results.ts';
-import type { Connection } from '../../../io/postgres/connection.ts';
+import { type CheckFinding, toWarnFinding } from '#core/checks/results.ts';
+import type { Connection } from '#io/postgres/connection.ts';
 
 /** Warns if a remote server's certificate is not verified: a password and the ledger's keys cross this connection. */
 export function checkRemoteTlsVerification(component: string, { host, via, sslMode }: Connection): CheckFinding[] {

@@ -1,26 +1,26 @@
 import { execFile } from 'node:child_process';
 import { dirname } from 'node:path';
 import { promisify } from 'node:util';
-import { listChainCompanionNodes } from '../../../config/chain/payloads.ts';
-import { writesUnencrypted } from '../../../config/from-aws.ts';
-import { isChainNode } from '../../../config/order.ts';
+import { listChainCompanionNodes } from '#config/chain/payloads.ts';
+import { writesUnencrypted } from '#config/from-aws.ts';
+import { isChainNode } from '#config/order.ts';
 import {
   type CheckFinding,
   catchErrorAsFinding,
   toFailFinding,
   toOkFinding,
   toWarnFinding,
-} from '../../../core/checks/results.ts';
-import { LedgerholdError } from '../../../core/errors.ts';
-import { formatSetId } from '../../../core/names.ts';
-import { getRecipients, hasAllRecipients } from '../../../core/sets/recipients.ts';
-import { formatCount } from '../../../core/text/format-count.ts';
-import { mapConcurrent } from '../../../io/async/map-concurrent.ts';
-import { mapNodes } from '../../../vault/access/concurrency.ts';
-import { readReceipts, type StoredManifest } from '../../../vault/logs/manifests.ts';
-import { toFingerprint } from '../../../vault/logs/trust.ts';
-import { readManifestsNewestFirst } from '../../../vault/sets/newest.ts';
-import { openDecodedArtifactStream } from '../../../vault/transfer/artifact.ts';
+} from '#core/checks/results.ts';
+import { LedgerholdError } from '#core/errors.ts';
+import { formatSetId } from '#core/names.ts';
+import { getRecipients, hasAllRecipients } from '#core/sets/recipients.ts';
+import { formatCount } from '#core/text/format-count.ts';
+import { mapConcurrent } from '#io/async/map-concurrent.ts';
+import { mapNodes } from '#vault/access/concurrency.ts';
+import { readReceipts, type StoredManifest } from '#vault/logs/manifests.ts';
+import { toFingerprint } from '#vault/logs/trust.ts';
+import { readManifestsNewestFirst } from '#vault/sets/newest.ts';
+import { openDecodedArtifactStream } from '#vault/transfer/artifact.ts';
 import { openEncryption, openSigner } from '../../shared/config.ts';
 import { withRecording } from '../../shared/evidence/recording.ts';
 import { takeNodeInventory, VAULT_ONLY } from '../../shared/inventory/inventory.ts';

@@ -1,9 +1,9 @@
 import { dirname } from 'node:path';
-import { type CheckFinding, toFailFinding, toOkFinding, toWarnFinding } from '../../../core/checks/results.ts';
-import { splitAdvice } from '../../../core/text/split-advice.ts';
-import { omitSubject } from '../../../core/text/subject.ts';
-import { listTimeZoneWarnings } from '../../../core/time/zone-abbreviations.ts';
-import { findAgeIdentityFiles } from '../../../local/keys/identity-files.ts';
+import { type CheckFinding, toFailFinding, toOkFinding, toWarnFinding } from '#core/checks/results.ts';
+import { splitAdvice } from '#core/text/split-advice.ts';
+import { omitSubject } from '#core/text/subject.ts';
+import { listTimeZoneWarnings } from '#core/time/zone-abbreviations.ts';
+import { findAgeIdentityFiles } from '#local/keys/identity-files.ts';
 import { isEverStopped } from '../../backup/halted-nodes.ts';
 import { listNodeConfigRisks } from '../../backup/warnings.ts';
 import { probeStateFolder } from '../../shared/state.ts';

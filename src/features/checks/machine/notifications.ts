@@ -1,16 +1,16 @@
 import { constants } from 'node:fs';
 import { access } from 'node:fs/promises';
 import { delimiter, join } from 'node:path';
-import { isBackedUpOnAws } from '../../../config/aws/capture-sources.ts';
-import type { Config } from '../../../config/schema.ts';
-import { findSecretReferences, readSecret } from '../../../config/secrets.ts';
+import { isBackedUpOnAws } from '#config/aws/capture-sources.ts';
+import type { Config } from '#config/schema.ts';
+import { findSecretReferences, readSecret } from '#config/secrets.ts';
 import {
   type CheckFinding,
   catchErrorAsFinding,
   toFailFinding,
   toOkFinding,
   toWarnFinding,
-} from '../../../core/checks/results.ts';
+} from '#core/checks/results.ts';
 import type { LoadedConfig } from '../../shared/config.ts';
 import type { Check } from '../check.ts';
 

@@ -1,5 +1,5 @@
 import { readFile } from 'node:fs/promises';
-import { type CheckFinding, toOkFinding, toWarnFinding } from '../../../core/checks/results.ts';
+import { type CheckFinding, toOkFinding, toWarnFinding } from '#core/checks/results.ts';
 import { getServiceUnitFile, listLoginFolders } from '../../setup/paths.ts';
 import type { CheckContext } from '../check.ts';
 

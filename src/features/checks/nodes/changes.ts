@@ -1,19 +1,14 @@
-import {
-  type CheckFinding,
-  toOkFinding,
-  toUnreadDatabaseFinding,
-  toWarnFinding,
-} from '../../../core/checks/results.ts';
-import { tryRead } from '../../../core/errors.ts';
-import { formatSetId } from '../../../core/names.ts';
+import { type CheckFinding, toOkFinding, toUnreadDatabaseFinding, toWarnFinding } from '#core/checks/results.ts';
+import { tryRead } from '#core/errors.ts';
+import { formatSetId } from '#core/names.ts';
 import {
   describeChanges,
   describeForgottenKeyChanges,
   findChanges,
   getBackupInventory,
-} from '../../../core/rotation/inventory.ts';
-import { getBackupSynchronizers } from '../../../protocols/canton/synchronizers.ts';
-import { describeSynchronizerUpgradeSinceSet } from '../../../protocols/canton/upgrades.ts';
+} from '#core/rotation/inventory.ts';
+import { getBackupSynchronizers } from '#protocols/canton/synchronizers.ts';
+import { describeSynchronizerUpgradeSinceSet } from '#protocols/canton/upgrades.ts';
 import { queryLiveInventories } from '../../restore/survey/inventories.ts';
 import { openLiveDatabases } from '../../shared/databases/database-readers.ts';
 import type { PreparedNode } from '../../shared/nodes.ts';

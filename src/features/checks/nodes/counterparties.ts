@@ -1,8 +1,8 @@
-import { isSetNode } from '../../../config/order.ts';
-import { COMMITTING_ROLE, type Commitments, type CounterpartyCounts } from '../../../core/sets/commitments.ts';
-import type { SetNode } from '../../../protocols/schema/node-schema.ts';
-import { countAnswers, findRestartTime } from '../../../vault/checks/counterparties.ts';
-import { readRestoreLog } from '../../../vault/sets/backup-guard.ts';
+import { isSetNode } from '#config/order.ts';
+import { COMMITTING_ROLE, type Commitments, type CounterpartyCounts } from '#core/sets/commitments.ts';
+import type { SetNode } from '#protocols/schema/node-schema.ts';
+import { countAnswers, findRestartTime } from '#vault/checks/counterparties.ts';
+import { readRestoreLog } from '#vault/sets/backup-guard.ts';
 import type { Context } from '../../shared/context.ts';
 import { type PreparedNode, prepareSetNode } from '../../shared/nodes.ts';
 import { askLiveDatabases, type LiveAnswers, listComponentsWithRoles } from './live-answers.ts';

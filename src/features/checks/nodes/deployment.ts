@@ -1,5 +1,5 @@
-import { type CheckFinding, toOkFinding } from '../../../core/checks/results.ts';
-import type { DeploymentConfig } from '../../../protocols/schema/node-schema.ts';
+import { type CheckFinding, toOkFinding } from '#core/checks/results.ts';
+import type { DeploymentConfig } from '#protocols/schema/node-schema.ts';
 import { listDeploymentObstacles } from '../../restore/deployment/open.ts';
 import type { Check } from '../check.ts';
 

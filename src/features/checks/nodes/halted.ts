@@ -1,4 +1,4 @@
-import { toFailFinding, toUnknownFinding, toWarnFinding } from '../../../core/checks/results.ts';
+import { toFailFinding, toUnknownFinding, toWarnFinding } from '#core/checks/results.ts';
 import { HaltedElsewhere } from '../../backup/capture/halts.ts';
 import { describeUnreadableServiceState, findErrorIfNodeHalted } from '../../backup/halted-nodes.ts';
 import type { Check } from '../check.ts';

@@ -1,7 +1,7 @@
-import { toSkippedFinding } from '../../../core/checks/results.ts';
-import type { NodeCheck } from '../../../protocols/contracts/ledger.ts';
-import { ledgers } from '../../../protocols/ledgers.ts';
-import { findNewestManifest } from '../../../vault/sets/newest.ts';
+import { toSkippedFinding } from '#core/checks/results.ts';
+import type { NodeCheck } from '#protocols/contracts/ledger.ts';
+import { ledgers } from '#protocols/ledgers.ts';
+import { findNewestManifest } from '#vault/sets/newest.ts';
 import { findErrorIfNodeHalted } from '../../backup/halted-nodes.ts';
 import { createNodePorts, findAppProbe } from '../../shared/ledgers/ledger-ports.ts';
 import type { ListedCheck } from '../check.ts';

@@ -1,7 +1,7 @@
-import type { DatabaseReader } from '../../../core/aws/probe.ts';
-import { type LedgerholdError, readOrElse, tryRead } from '../../../core/errors.ts';
-import { withTimeLimit } from '../../../io/async/time-limit.ts';
-import type { SetNode } from '../../../protocols/schema/node-schema.ts';
+import type { DatabaseReader } from '#core/aws/probe.ts';
+import { type LedgerholdError, readOrElse, tryRead } from '#core/errors.ts';
+import { withTimeLimit } from '#io/async/time-limit.ts';
+import type { SetNode } from '#protocols/schema/node-schema.ts';
 import type { Context } from '../../shared/context.ts';
 import { openLiveDatabases } from '../../shared/databases/database-readers.ts';
 import type { PreparedNode } from '../../shared/nodes.ts';

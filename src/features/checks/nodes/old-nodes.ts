@@ -4,12 +4,12 @@ import {
   toFailFinding,
   toUnreadFinding,
   toWarnFinding,
-} from '../../../core/checks/results.ts';
-import { RestoreUnfinished } from '../../../core/restore/backup-guard.ts';
-import { describeOpenRun } from '../../../core/restore/open-step.ts';
-import { findOutcome, RESUME_STEP } from '../../../core/restore/run-record.ts';
-import { FillUnfinished } from '../../../vault/catch-up/fill-log.ts';
-import { buildBackupGuardFromRestoreLog } from '../../../vault/sets/backup-guard.ts';
+} from '#core/checks/results.ts';
+import { RestoreUnfinished } from '#core/restore/backup-guard.ts';
+import { describeOpenRun } from '#core/restore/open-step.ts';
+import { findOutcome, RESUME_STEP } from '#core/restore/run-record.ts';
+import { FillUnfinished } from '#vault/catch-up/fill-log.ts';
+import { buildBackupGuardFromRestoreLog } from '#vault/sets/backup-guard.ts';
 import { findReplacedNodeAddressWarning } from '../../backup/old-node.ts';
 import { readSecondVaultRecords, type SecondVaultRecords } from '../../backup/second-vault.ts';
 import { isOpenRun, readLastRun } from '../../restore/records/journal.ts';

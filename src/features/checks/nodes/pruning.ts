@@ -1,8 +1,8 @@
-import { type CheckFinding, toUnreadFinding, toWarnFinding } from '../../../core/checks/results.ts';
-import { tryRead } from '../../../core/errors.ts';
-import { mapConcurrent } from '../../../io/async/map-concurrent.ts';
-import { formatSetSchedule, listParticipants } from '../../../protocols/canton/ingestion.ts';
-import { type NodeSuspension, openSuspensions } from '../../../vault/sets/suspensions.ts';
+import { type CheckFinding, toUnreadFinding, toWarnFinding } from '#core/checks/results.ts';
+import { tryRead } from '#core/errors.ts';
+import { mapConcurrent } from '#io/async/map-concurrent.ts';
+import { formatSetSchedule, listParticipants } from '#protocols/canton/ingestion.ts';
+import { type NodeSuspension, openSuspensions } from '#vault/sets/suspensions.ts';
 import { openLiveDatabases } from '../../shared/databases/database-readers.ts';
 import type { Check, CheckContext } from '../check.ts';
 

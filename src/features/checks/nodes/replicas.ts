@@ -1,9 +1,9 @@
 import { access, constants } from 'node:fs/promises';
 import { join } from 'node:path';
-import { type CheckFinding, toFailFinding, toSkippedFinding } from '../../../core/checks/results.ts';
-import { getFileErrorCodeOrFallback } from '../../../io/system/file-errors.ts';
-import { readNodeOptions } from '../../../protocols/lightning/socket.ts';
-import { getSetLedger } from '../../../protocols/registry.ts';
+import { type CheckFinding, toFailFinding, toSkippedFinding } from '#core/checks/results.ts';
+import { getFileErrorCodeOrFallback } from '#io/system/file-errors.ts';
+import { readNodeOptions } from '#protocols/lightning/socket.ts';
+import { getSetLedger } from '#protocols/registry.ts';
 import { SETTINGS_FILE } from '../../lightning/plugin/settings.ts';
 import { findSpoolOrReplicaFault } from '../../lightning/use-cases/faults.ts';
 import { listPluginWarnings } from '../../lightning/use-cases/plugin-warnings.ts';

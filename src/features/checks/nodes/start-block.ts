@@ -1,7 +1,7 @@
-import { findDenial } from '../../../core/aws/denial.ts';
-import { type CheckFinding, toSkippedFinding, toUnreadFinding, toWarnFinding } from '../../../core/checks/results.ts';
-import { tryRead } from '../../../core/errors.ts';
-import { findOutcome, type RunRecord } from '../../../core/restore/run-record.ts';
+import { findDenial } from '#core/aws/denial.ts';
+import { type CheckFinding, toSkippedFinding, toUnreadFinding, toWarnFinding } from '#core/checks/results.ts';
+import { tryRead } from '#core/errors.ts';
+import { findOutcome, type RunRecord } from '#core/restore/run-record.ts';
 import { isOpenRun } from '../../restore/records/journal.ts';
 import {
   adviseOnStartBlock,

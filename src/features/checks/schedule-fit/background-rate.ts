@@ -1,12 +1,12 @@
-import { isBackedUpOnAws } from '../../../config/aws/capture-sources.ts';
-import { isSecondVaultCopiedOnAws } from '../../../config/from-aws.ts';
-import type { Config } from '../../../config/schema.ts';
-import { advise, setting } from '../../../core/checks/remedy.ts';
-import { type CheckFinding, toOkFinding, toUnreadFinding, toWarnFinding } from '../../../core/checks/results.ts';
-import { tryRead } from '../../../core/errors.ts';
-import { DEFAULT_READ_BACK_BYTES_PER_DAY } from '../../../core/evidence/due.ts';
-import type { Member } from '../../../core/members/members.ts';
-import { allowsReadBack, READ_BACK_DAYS } from '../../../core/members/read-back.ts';
+import { isBackedUpOnAws } from '#config/aws/capture-sources.ts';
+import { isSecondVaultCopiedOnAws } from '#config/from-aws.ts';
+import type { Config } from '#config/schema.ts';
+import { advise, setting } from '#core/checks/remedy.ts';
+import { type CheckFinding, toOkFinding, toUnreadFinding, toWarnFinding } from '#core/checks/results.ts';
+import { tryRead } from '#core/errors.ts';
+import { DEFAULT_READ_BACK_BYTES_PER_DAY } from '#core/evidence/due.ts';
+import type { Member } from '#core/members/members.ts';
+import { allowsReadBack, READ_BACK_DAYS } from '#core/members/read-back.ts';
 import {
   type BackgroundLoad,
   estimateDailyReads,
@@ -14,14 +14,14 @@ import {
   getCopyDeadlineSeconds,
   sumDailyBytes,
   sumStoredBytes,
-} from '../../../core/read-back/background-load.ts';
-import type { ReadLoad } from '../../../core/read-back/forecast.ts';
-import { formatBytes } from '../../../core/text/format-bytes.ts';
-import { formatSeconds } from '../../../core/time/format-seconds.ts';
-import { DAY_SECONDS } from '../../../core/time/schedule.ts';
-import { mayExceed } from '../../../core/time/schedule-fit.ts';
-import { mapNodes } from '../../../vault/access/concurrency.ts';
-import { readBytesAddedByNewestSet } from '../../../vault/sets/newest.ts';
+} from '#core/read-back/background-load.ts';
+import type { ReadLoad } from '#core/read-back/forecast.ts';
+import { formatBytes } from '#core/text/format-bytes.ts';
+import { formatSeconds } from '#core/time/format-seconds.ts';
+import { DAY_SECONDS } from '#core/time/schedule.ts';
+import { mayExceed } from '#core/time/schedule-fit.ts';
+import { mapNodes } from '#vault/access/concurrency.ts';
+import { readBytesAddedByNewestSet } from '#vault/sets/newest.ts';
 import { isMemberDisabled } from '../../members/disabled.ts';
 import type { Check, CheckContext } from '../check.ts';
 import { type MeasuredNode, measureNodes } from '../vault/read-back-budget.ts';

@@ -1,14 +1,14 @@
-import type { SetNode } from '../../../config/nodes.ts';
-import { getIntervalSeconds } from '../../../config/sets/every.ts';
-import { adviseDumpJobs } from '../../../core/checks/dump-jobs.ts';
-import { advise, DEPLOY, type Remedy, setting } from '../../../core/checks/remedy.ts';
-import { type CheckFinding, toOkFinding, toWarnFinding } from '../../../core/checks/results.ts';
-import type { DumpJobNotes } from '../../../core/sets/dump-jobs.ts';
-import { EndReceipt } from '../../../core/sets/receipts.ts';
-import { SPREAD_SECONDS } from '../../../core/sets/run.ts';
-import { findSlowestDump } from '../../../core/sets/slow-dumps.ts';
-import { formatBytes } from '../../../core/text/format-bytes.ts';
-import { formatSeconds } from '../../../core/time/format-seconds.ts';
+import type { SetNode } from '#config/nodes.ts';
+import { getIntervalSeconds } from '#config/sets/every.ts';
+import { adviseDumpJobs } from '#core/checks/dump-jobs.ts';
+import { advise, DEPLOY, type Remedy, setting } from '#core/checks/remedy.ts';
+import { type CheckFinding, toOkFinding, toWarnFinding } from '#core/checks/results.ts';
+import type { DumpJobNotes } from '#core/sets/dump-jobs.ts';
+import { EndReceipt } from '#core/sets/receipts.ts';
+import { SPREAD_SECONDS } from '#core/sets/run.ts';
+import { findSlowestDump } from '#core/sets/slow-dumps.ts';
+import { formatBytes } from '#core/text/format-bytes.ts';
+import { formatSeconds } from '#core/time/format-seconds.ts';
 import {
   describeLongRun,
   doesRunFit,
@@ -18,11 +18,11 @@ import {
   RUN_CONCURRENCY,
   suggestInterval,
   type TimedRun,
-} from '../../../core/time/schedule-fit.ts';
-import type { Vault } from '../../../core/vault.ts';
-import { mapConcurrent } from '../../../io/async/map-concurrent.ts';
-import { readIfIntact } from '../../../vault/logs/documents.ts';
-import { findNewestManifest } from '../../../vault/sets/newest.ts';
+} from '#core/time/schedule-fit.ts';
+import type { Vault } from '#core/vault.ts';
+import { mapConcurrent } from '#io/async/map-concurrent.ts';
+import { readIfIntact } from '#vault/logs/documents.ts';
+import { findNewestManifest } from '#vault/sets/newest.ts';
 import { getNodeSetting } from './settings.ts';
 
 export interface MeasuredBackup extends TimedRun {

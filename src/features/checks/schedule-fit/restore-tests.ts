@@ -1,29 +1,24 @@
 import { existsSync } from 'node:fs';
-import {
-  type DrillTaskPlan,
-  isDrilledInFargate,
-  planCopyDrillTasks,
-  planDrillTasks,
-} from '../../../config/aws/drill-tasks.ts';
-import { getDrilledNodes } from '../../../config/aws/drilled-nodes.ts';
-import type { AnyNode } from '../../../config/nodes.ts';
-import { isChainNode } from '../../../config/order.ts';
-import { getRestoreTestSeconds } from '../../../config/restore/restore-tests.ts';
-import type { Config } from '../../../config/schema.ts';
-import { advise, DEPLOY, setting } from '../../../core/checks/remedy.ts';
-import { type CheckFinding, toOkFinding, toWarnFinding } from '../../../core/checks/results.ts';
-import { MAX_DRILL_HOURS } from '../../../core/drills/copies.ts';
-import { MAX_OPEN_MINUTES, MAX_TASK_DISK_GIB, MAX_TASK_HOURS } from '../../../core/drills/limits.ts';
-import { type DrillRecord, listUnopenedComponents } from '../../../core/sets/drill.ts';
-import { formatBytes } from '../../../core/text/format-bytes.ts';
-import { formatCount } from '../../../core/text/format-count.ts';
-import { formatSeconds } from '../../../core/time/format-seconds.ts';
-import { mayExceed, suggestInterval } from '../../../core/time/schedule-fit.ts';
-import { readFreeBytes } from '../../../local/disk/disk.ts';
-import { isOtherProcessTesting } from '../../../local/disk/test-folder.ts';
-import { findNewestSetSeq } from '../../../vault/logs/manifests.ts';
-import type { Trust } from '../../../vault/logs/trust.ts';
-import { findNewestPassedDrill } from '../../../vault/sets/drills.ts';
+import { type DrillTaskPlan, isDrilledInFargate, planCopyDrillTasks, planDrillTasks } from '#config/aws/drill-tasks.ts';
+import { getDrilledNodes } from '#config/aws/drilled-nodes.ts';
+import type { AnyNode } from '#config/nodes.ts';
+import { isChainNode } from '#config/order.ts';
+import { getRestoreTestSeconds } from '#config/restore/restore-tests.ts';
+import type { Config } from '#config/schema.ts';
+import { advise, DEPLOY, setting } from '#core/checks/remedy.ts';
+import { type CheckFinding, toOkFinding, toWarnFinding } from '#core/checks/results.ts';
+import { MAX_DRILL_HOURS } from '#core/drills/copies.ts';
+import { MAX_OPEN_MINUTES, MAX_TASK_DISK_GIB, MAX_TASK_HOURS } from '#core/drills/limits.ts';
+import { type DrillRecord, listUnopenedComponents } from '#core/sets/drill.ts';
+import { formatBytes } from '#core/text/format-bytes.ts';
+import { formatCount } from '#core/text/format-count.ts';
+import { formatSeconds } from '#core/time/format-seconds.ts';
+import { mayExceed, suggestInterval } from '#core/time/schedule-fit.ts';
+import { readFreeBytes } from '#local/disk/disk.ts';
+import { isOtherProcessTesting } from '#local/disk/test-folder.ts';
+import { findNewestSetSeq } from '#vault/logs/manifests.ts';
+import type { Trust } from '#vault/logs/trust.ts';
+import { findNewestPassedDrill } from '#vault/sets/drills.ts';
 import { estimateRestoredBytes, getTestParentFolder } from '../../restore/shared/drill-folder.ts';
 import type { CheckContext } from '../check.ts';
 

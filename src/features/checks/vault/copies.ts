@@ -1,9 +1,9 @@
-import { listChainCompanionNodes } from '../../../config/chain/payloads.ts';
-import { isSecondVaultCopiedOnAws } from '../../../config/from-aws.ts';
-import type { ChainManifest } from '../../../core/chain/chain.ts';
-import { describeData } from '../../../core/checks/confirmations.ts';
-import type { HealthFinding } from '../../../core/checks/findings.ts';
-import { advise, DEPLOY, setting } from '../../../core/checks/remedy.ts';
+import { listChainCompanionNodes } from '#config/chain/payloads.ts';
+import { isSecondVaultCopiedOnAws } from '#config/from-aws.ts';
+import type { ChainManifest } from '#core/chain/chain.ts';
+import { describeData } from '#core/checks/confirmations.ts';
+import type { HealthFinding } from '#core/checks/findings.ts';
+import { advise, DEPLOY, setting } from '#core/checks/remedy.ts';
 import {
   type CheckFinding,
   checkUnlessUnread,
@@ -13,23 +13,23 @@ import {
   toOkFinding,
   toSkippedFinding,
   toWarnFinding,
-} from '../../../core/checks/results.ts';
-import { FILE_COPY_LAG_SECONDS } from '../../../core/copies/copies.ts';
-import { MAX_AWAITING_COPY } from '../../../core/decision/awaited.ts';
-import { LedgerholdError } from '../../../core/errors.ts';
-import { listData } from '../../../core/kinds/kinds.ts';
-import { type Member } from '../../../core/members/members.ts';
-import { formatSetId } from '../../../core/names.ts';
-import type { Manifest } from '../../../core/sets/manifest.ts';
-import { formatCount } from '../../../core/text/format-count.ts';
-import { isSameVault, type Vault } from '../../../core/vault.ts';
-import { mapConcurrent } from '../../../io/async/map-concurrent.ts';
-import { CheckTimedOut, withTimeLimit } from '../../../io/async/time-limit.ts';
-import { readCopiedBackups } from '../../../vault/copies/copied-backups.ts';
-import type { SecondVaultState } from '../../../vault/copies/inspect-copy.ts';
-import { inspectSecondVault } from '../../../vault/copies/inspect-copy.ts';
-import { findRunsOnlyAtMember } from '../../../vault/members/newer-copy.ts';
-import { countAwaitingCopy } from '../../../vault/policy/awaiting-copy.ts';
+} from '#core/checks/results.ts';
+import { FILE_COPY_LAG_SECONDS } from '#core/copies/copies.ts';
+import { MAX_AWAITING_COPY } from '#core/decision/awaited.ts';
+import { LedgerholdError } from '#core/errors.ts';
+import { listData } from '#core/kinds/kinds.ts';
+import { type Member } from '#core/members/members.ts';
+import { formatSetId } from '#core/names.ts';
+import type { Manifest } from '#core/sets/manifest.ts';
+import { formatCount } from '#core/text/format-count.ts';
+import { isSameVault, type Vault } from '#core/vault.ts';
+import { mapConcurrent } from '#io/async/map-concurrent.ts';
+import { CheckTimedOut, withTimeLimit } from '#io/async/time-limit.ts';
+import { readCopiedBackups } from '#vault/copies/copied-backups.ts';
+import type { SecondVaultState } from '#vault/copies/inspect-copy.ts';
+import { inspectSecondVault } from '#vault/copies/inspect-copy.ts';
+import { findRunsOnlyAtMember } from '#vault/members/newer-copy.ts';
+import { countAwaitingCopy } from '#vault/policy/awaiting-copy.ts';
 import { isMemberDisabled } from '../../members/disabled.ts';
 import { createDestinationOpener } from '../../members/open-destination.ts';
 import { formatSeconds } from '../../shared/format.ts';

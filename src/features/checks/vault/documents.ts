@@ -1,5 +1,5 @@
-import { listChainCompanionNodes } from '../../../config/chain/payloads.ts';
-import { getRestoreAgeLimit } from '../../../config/restore/restore-policy.ts';
+import { listChainCompanionNodes } from '#config/chain/payloads.ts';
+import { getRestoreAgeLimit } from '#config/restore/restore-policy.ts';
 import {
   assignNodes,
   type CheckFinding,
@@ -9,14 +9,14 @@ import {
   toOkFinding,
   toUnknownFinding,
   toWarnFinding,
-} from '../../../core/checks/results.ts';
-import { formatSetId } from '../../../core/names.ts';
-import { classifySetAge, getAgeWarning } from '../../../core/restore/set-age.ts';
-import type { Finding } from '../../../core/verify/proof.ts';
-import type { SetNode } from '../../../protocols/schema/node-schema.ts';
-import { getManifestKey } from '../../../vault/layout/layout.ts';
-import { readHeadManifest, SETS } from '../../../vault/logs/manifest-log.ts';
-import { findNewestSetSeq } from '../../../vault/logs/manifests.ts';
+} from '#core/checks/results.ts';
+import { formatSetId } from '#core/names.ts';
+import { classifySetAge, getAgeWarning } from '#core/restore/set-age.ts';
+import type { Finding } from '#core/verify/proof.ts';
+import type { SetNode } from '#protocols/schema/node-schema.ts';
+import { getManifestKey } from '#vault/layout/layout.ts';
+import { readHeadManifest, SETS } from '#vault/logs/manifest-log.ts';
+import { findNewestSetSeq } from '#vault/logs/manifests.ts';
 import type { Check, CheckContext } from '../check.ts';
 
 /** Checks that the newest documents of a node can be read, and that the next set can follow them. */

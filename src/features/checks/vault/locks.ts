@@ -1,9 +1,9 @@
-import { findShortLocks } from '../../../config/retention/lock-periods.ts';
-import { type CheckFinding, toOkFinding, toSkippedFinding, toWarnFinding } from '../../../core/checks/results.ts';
-import { tryRead } from '../../../core/errors.ts';
-import { UNLOCKED_REMEDY } from '../../../core/storage/object-lock.ts';
-import { DAY_SECONDS } from '../../../core/time/schedule.ts';
-import type { Store } from '../../../stores/kind.ts';
+import { findShortLocks } from '#config/retention/lock-periods.ts';
+import { type CheckFinding, toOkFinding, toSkippedFinding, toWarnFinding } from '#core/checks/results.ts';
+import { tryRead } from '#core/errors.ts';
+import { UNLOCKED_REMEDY } from '#core/storage/object-lock.ts';
+import { DAY_SECONDS } from '#core/time/schedule.ts';
+import type { Store } from '#stores/kind.ts';
 import { formatSeconds } from '../../shared/format.ts';
 import {
   listRenewedVaults,

@@ -1,11 +1,11 @@
-import { getObjectives } from '../../../config/reports/objectives.ts';
-import { getIntervalSeconds } from '../../../config/sets/every.ts';
-import { assignNodes, type CheckFinding, toOkFinding, toWarnFinding } from '../../../core/checks/results.ts';
-import type { NodeObjectives } from '../../../core/reports/report.ts';
-import { formatSeconds } from '../../../core/time/format-seconds.ts';
-import { mapNodes } from '../../../vault/access/concurrency.ts';
-import { resolveTrustedKeys } from '../../../vault/logs/trust.ts';
-import { findNewestPassedDrill } from '../../../vault/sets/drills.ts';
+import { getObjectives } from '#config/reports/objectives.ts';
+import { getIntervalSeconds } from '#config/sets/every.ts';
+import { assignNodes, type CheckFinding, toOkFinding, toWarnFinding } from '#core/checks/results.ts';
+import type { NodeObjectives } from '#core/reports/report.ts';
+import { formatSeconds } from '#core/time/format-seconds.ts';
+import { mapNodes } from '#vault/access/concurrency.ts';
+import { resolveTrustedKeys } from '#vault/logs/trust.ts';
+import { findNewestPassedDrill } from '#vault/sets/drills.ts';
 import type { Check, CheckContext } from '../check.ts';
 
 /** Warns of objectives that the report will find unmet. */

@@ -1,5 +1,5 @@
-import { assignNodes, checkUnlessUnread, toWarnFinding } from '../../../core/checks/results.ts';
-import type { SetNode } from '../../../protocols/schema/node-schema.ts';
+import { assignNodes, checkUnlessUnread, toWarnFinding } from '#core/checks/results.ts';
+import type { SetNode } from '#protocols/schema/node-schema.ts';
 import { describePinGrowth } from '../../backup/pin-growth.ts';
 import type { Check } from '../check.ts';
 

@@ -1,6 +1,6 @@
-import { type CheckFinding, toSkippedFinding } from '../../../core/checks/results.ts';
-import { getErrorCode, getErrorMessage } from '../../../core/errors.ts';
-import { mapConcurrent } from '../../../io/async/map-concurrent.ts';
+import { type CheckFinding, toSkippedFinding } from '#core/checks/results.ts';
+import { getErrorCode, getErrorMessage } from '#core/errors.ts';
+import { mapConcurrent } from '#io/async/map-concurrent.ts';
 import type { LoadedConfig } from '../../shared/config.ts';
 import { openKnownBackups } from '../../shared/inventory/known-backups.ts';
 import { openJobFailures } from '../../shared/schedules/job-failures.ts';

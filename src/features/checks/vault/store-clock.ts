@@ -1,6 +1,6 @@
-import { type CheckFinding, toFailFinding } from '../../../core/checks/results.ts';
-import { formatSeconds } from '../../../core/time/format-seconds.ts';
-import type { Store } from '../../../stores/kind.ts';
+import { type CheckFinding, toFailFinding } from '#core/checks/results.ts';
+import { formatSeconds } from '#core/time/format-seconds.ts';
+import type { Store } from '#stores/kind.ts';
 import type { CheckContext } from '../check.ts';
 
 /** As much as a backup may be dated in the future before that raises CLOCK_WRONG. */

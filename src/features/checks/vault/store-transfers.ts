@@ -1,5 +1,5 @@
-import type { AnyNode } from '../../../config/nodes.ts';
-import { isChainNode } from '../../../config/order.ts';
+import type { AnyNode } from '#config/nodes.ts';
+import { isChainNode } from '#config/order.ts';
 import {
   type CheckFinding,
   toErrorFinding,
@@ -7,19 +7,19 @@ import {
   toOkFinding,
   toUnreadFinding,
   toWarnFinding,
-} from '../../../core/checks/results.ts';
-import { catchLedgerholdError, ignoreError, ignoreViolation, LedgerholdError, tryRead } from '../../../core/errors.ts';
-import { PASSED_KEY } from '../../../core/storage/test-part.ts';
-import { formatBytes } from '../../../core/text/format-bytes.ts';
-import { ColdObject, NoSuchKey, type StoredObject, type Vault } from '../../../core/vault.ts';
-import { listErrorCodes } from '../../../io/async/outages.ts';
-import { readAllBytes } from '../../../io/streams/chunks.ts';
-import { isVaultDiskFullError } from '../../../local/disk/reserve.ts';
-import type { Store } from '../../../stores/kind.ts';
-import { mapNodes } from '../../../vault/access/concurrency.ts';
-import { FORMAT_KEY, getChainFileKey } from '../../../vault/layout/layout.ts';
-import { UnknownFormat } from '../../../vault/logs/documents.ts';
-import { findNewestManifest } from '../../../vault/sets/newest.ts';
+} from '#core/checks/results.ts';
+import { catchLedgerholdError, ignoreError, ignoreViolation, LedgerholdError, tryRead } from '#core/errors.ts';
+import { PASSED_KEY } from '#core/storage/test-part.ts';
+import { formatBytes } from '#core/text/format-bytes.ts';
+import { ColdObject, NoSuchKey, type StoredObject, type Vault } from '#core/vault.ts';
+import { listErrorCodes } from '#io/async/outages.ts';
+import { readAllBytes } from '#io/streams/chunks.ts';
+import { isVaultDiskFullError } from '#local/disk/reserve.ts';
+import type { Store } from '#stores/kind.ts';
+import { mapNodes } from '#vault/access/concurrency.ts';
+import { FORMAT_KEY, getChainFileKey } from '#vault/layout/layout.ts';
+import { UnknownFormat } from '#vault/logs/documents.ts';
+import { findNewestManifest } from '#vault/sets/newest.ts';
 import type { CheckContext } from '../check.ts';
 
 type BackupFile = Pick<StoredObject, 'key' | 'size'>;

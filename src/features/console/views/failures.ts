@@ -1,5 +1,5 @@
-import { isExecutionArn } from '../../../core/aws/executions.ts';
-import { mapConcurrent } from '../../../io/async/map-concurrent.ts';
+import { isExecutionArn } from '#core/aws/executions.ts';
+import { mapConcurrent } from '#io/async/map-concurrent.ts';
 import { readNewestLeases } from '../../backup/node-status.ts';
 import { readRun } from '../activity.ts';
 import type { ViewData, ViewQuery } from '../contract.ts';

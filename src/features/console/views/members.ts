@@ -1,4 +1,4 @@
-import type { Standing } from '../../../core/members/standing.ts';
+import type { Standing } from '#core/members/standing.ts';
 import { listUnregisteredMembers, type MembersOverview, readMembersOverview } from '../../members/overview.ts';
 import { judgeMembers } from '../../members/standing.ts';
 import { detectSetup } from '../../shared/advice/setup.ts';

@@ -1,7 +1,7 @@
-import { listContinuingArgs, listRecordedSteps } from '../../../core/restore/open-step.ts';
-import { findLastRecovery, getStallTime, isOpen, isVerified } from '../../../vault/checks/recoveries.ts';
-import { getRestoresPrefix, parseKeyNumber } from '../../../vault/layout/layout.ts';
-import { readRestoreLog } from '../../../vault/sets/backup-guard.ts';
+import { listContinuingArgs, listRecordedSteps } from '#core/restore/open-step.ts';
+import { findLastRecovery, getStallTime, isOpen, isVerified } from '#vault/checks/recoveries.ts';
+import { getRestoresPrefix, parseKeyNumber } from '#vault/layout/layout.ts';
+import { readRestoreLog } from '#vault/sets/backup-guard.ts';
 import type { ViewData } from '../contract.ts';
 import type { VaultReader } from '../vault-reader.ts';
 

@@ -1,7 +1,7 @@
-import { isChainNode } from '../../../config/order.ts';
-import { getIntervalSeconds } from '../../../config/sets/every.ts';
-import { getChainIntervalSeconds } from '../../../core/chain/settings.ts';
-import { mapConcurrent } from '../../../io/async/map-concurrent.ts';
+import { isChainNode } from '#config/order.ts';
+import { getIntervalSeconds } from '#config/sets/every.ts';
+import { getChainIntervalSeconds } from '#core/chain/settings.ts';
+import { mapConcurrent } from '#io/async/map-concurrent.ts';
 import { createAssessor } from '../../checks/assess.ts';
 import type { VaultContext } from '../../shared/context.ts';
 import type { ViewData, ViewQuery } from '../contract.ts';

@@ -1,5 +1,5 @@
-import { formatReportHtml } from '../../../core/reports/html.ts';
-import { createCalendar } from '../../../core/time/calendar.ts';
+import { formatReportHtml } from '#core/reports/html.ts';
+import { createCalendar } from '#core/time/calendar.ts';
 import { buildReport } from '../../reports/report.ts';
 import { UsageError } from '../../shared/usage-error.ts';
 import type { ViewData, ViewQuery } from '../contract.ts';

@@ -1,5 +1,5 @@
-import { adviseOnDenial, findDenial } from '../../../core/aws/denial.ts';
-import { type CheckFinding, catchErrorAsFinding, toWarnFinding } from '../../../core/checks/results.ts';
+import { adviseOnDenial, findDenial } from '#core/aws/denial.ts';
+import { type CheckFinding, catchErrorAsFinding, toWarnFinding } from '#core/checks/results.ts';
 import type { AccountCheck, Check } from '../../checks/check.ts';
 
 /** The context of a check before the first deployment. The config need not name a vault yet. */

@@ -1,4 +1,4 @@
-import { toFailFinding, toWarnFinding } from '../../../core/checks/results.ts';
+import { toFailFinding, toWarnFinding } from '#core/checks/results.ts';
 import { inspectBucketLifecycle } from '../../checks/aws/bucket.ts';
 import type { DeployCheck } from './check.ts';
 

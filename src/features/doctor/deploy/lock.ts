@@ -1,5 +1,5 @@
-import type { fetchLockModes } from '../../../aws/account/account-before-deploy.ts';
-import { type CheckFinding, toFailFinding, toOkFinding, toWarnFinding } from '../../../core/checks/results.ts';
+import type { fetchLockModes } from '#aws/account/account-before-deploy.ts';
+import { type CheckFinding, toFailFinding, toOkFinding, toWarnFinding } from '#core/checks/results.ts';
 import type { DeployCheck } from './check.ts';
 
 export type LockInspector = typeof fetchLockModes;

@@ -1,8 +1,8 @@
-import type { createResourceExistenceChecks } from '../../../aws/account/account-before-deploy.ts';
-import { getCaptureSources } from '../../../config/aws/capture-sources.ts';
-import { getRegionIfUsedInNames } from '../../../config/aws/named-region.ts';
-import type { Config } from '../../../config/schema.ts';
-import { getBackupNodes } from '../../../config/sets/backup-nodes.ts';
+import type { createResourceExistenceChecks } from '#aws/account/account-before-deploy.ts';
+import { getCaptureSources } from '#config/aws/capture-sources.ts';
+import { getRegionIfUsedInNames } from '#config/aws/named-region.ts';
+import type { Config } from '#config/schema.ts';
+import { getBackupNodes } from '#config/sets/backup-nodes.ts';
 import {
   getDashboardName,
   getDeliveryRoleName,
@@ -12,10 +12,10 @@ import {
   getSecondVaultRoleName,
   getSnapshotSharingRoleName,
   getTokenSecretName,
-} from '../../../core/aws/deployed-names.ts';
-import { listNodesWithTokenSecret } from '../../../core/aws/token-secrets.ts';
-import { type CheckFinding, toFailFinding, toOkFinding } from '../../../core/checks/results.ts';
-import { getComponentSecretName } from '../../../core/sets/identities-secret.ts';
+} from '#core/aws/deployed-names.ts';
+import { listNodesWithTokenSecret } from '#core/aws/token-secrets.ts';
+import { type CheckFinding, toFailFinding, toOkFinding } from '#core/checks/results.ts';
+import { getComponentSecretName } from '#core/sets/identities-secret.ts';
 import { catchAccessDeniedAsWarning, type DeployCheck } from './check.ts';
 
 /** Looks up names in an AWS account. Each function rejects with a `LedgerholdError` that names AWS's error. */

@@ -12,8 +12,8 @@ import { retainedCheck } from './retained.ts';
 import { secondBucketCheck } from './second-vault.ts';
 import { createReferencedSecretsExistCheck } from './secrets.ts';
 
-const importAccountModule = () => import('../../../aws/account/account-before-deploy.ts');
-const importDashboardsModule = () => import('../../../aws/account/dashboards.ts');
+const importAccountModule = () => import('#aws/account/account-before-deploy.ts');
+const importDashboardsModule = () => import('#aws/account/dashboards.ts');
 const namesCheck = createNameAvailabilityCheck(async (region) => ({
   ...(await importAccountModule()).createResourceExistenceChecks(region),
   hasDashboard: (await importDashboardsModule()).createDashboardExistsCheck(region),

@@ -1,15 +1,15 @@
-import type { RetainedSecrets } from '../../../aws/account/retained.ts';
-import type { Config, Retained } from '../../../config/schema.ts';
+import type { RetainedSecrets } from '#aws/account/retained.ts';
+import type { Config, Retained } from '#config/schema.ts';
 import {
   type CheckFinding,
   catchErrorAsFinding,
   toFailFinding,
   toOkFinding,
   toWarnFinding,
-} from '../../../core/checks/results.ts';
-import type { Vault } from '../../../core/vault.ts';
-import { findNewerFormatMarkers, readVaultFormat } from '../../../vault/logs/format.ts';
-import { readMembers } from '../../../vault/members/members.ts';
+} from '#core/checks/results.ts';
+import type { Vault } from '#core/vault.ts';
+import { findNewerFormatMarkers, readVaultFormat } from '#vault/logs/format.ts';
+import { readMembers } from '#vault/members/members.ts';
 import { openVault } from '../../shared/vaults.ts';
 import type { DeployCheck } from './check.ts';
 
@@ -50,15 +50,15 @@ export const createRetainedResourcesCheck = (ports: RetainedPorts): DeployCheck 
 export const retainedCheck = createRetainedResourcesCheck({
   open: (s3) => openVault({ s3 }, { path: String }),
   isDeployed: async (network, region) => {
-    const { isVaultStackDeployed, createKmsSecretsSfnClients } = await import('../../../aws/account/retained.ts');
+    const { isVaultStackDeployed, createKmsSecretsSfnClients } = await import('#aws/account/retained.ts');
     return isVaultStackDeployed(createKmsSecretsSfnClients(region), network);
   },
   discoverResources: async ({ vault, region, ...known }) => {
-    const { discoverRetainedResources, createKmsSecretsSfnClients } = await import('../../../aws/account/retained.ts');
+    const { discoverRetainedResources, createKmsSecretsSfnClients } = await import('#aws/account/retained.ts');
     return discoverRetainedResources(createKmsSecretsSfnClients(region), vault, known);
   },
   findSecrets: async (network, region) => {
-    const { findRetainedSecrets, createKmsSecretsSfnClients } = await import('../../../aws/account/retained.ts');
+    const { findRetainedSecrets, createKmsSecretsSfnClients } = await import('#aws/account/retained.ts');
     return findRetainedSecrets(createKmsSecretsSfnClients(region), network);
   },
 });

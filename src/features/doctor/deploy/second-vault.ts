@@ -1,5 +1,5 @@
-import { type CheckFinding, toFailFinding, toOkFinding, toWarnFinding } from '../../../core/checks/results.ts';
-import { VaultUnavailable } from '../../../core/vault.ts';
+import { type CheckFinding, toFailFinding, toOkFinding, toWarnFinding } from '#core/checks/results.ts';
+import { VaultUnavailable } from '#core/vault.ts';
 import type { BucketInspector } from '../../checks/aws/bucket.ts';
 import type { DeployCheck } from './check.ts';
 
@@ -22,7 +22,7 @@ export const createSecondBucketNameCheck = (loadBucketInspector: () => Promise<B
 
 /** The check of the second vault's bucket name. It imports the AWS SDK only if there is a bucket to check. */
 export const secondBucketCheck = createSecondBucketNameCheck(
-  async () => (await import('../../../aws/open-bucket.ts')).fetchProtectionSettingsByAddress,
+  async () => (await import('#aws/open-bucket.ts')).fetchProtectionSettingsByAddress,
 );
 
 const RENAME_REMEDY = 'Write another name into `secondVault.s3.bucket`: all AWS accounts share these names.';

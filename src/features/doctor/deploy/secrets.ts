@@ -1,7 +1,7 @@
-import { isChainNode } from '../../../config/order.ts';
-import type { Config } from '../../../config/schema.ts';
-import { findSecretReferences } from '../../../config/secrets.ts';
-import { type CheckFinding, toFailFinding, toOkFinding } from '../../../core/checks/results.ts';
+import { isChainNode } from '#config/order.ts';
+import type { Config } from '#config/schema.ts';
+import { findSecretReferences } from '#config/secrets.ts';
+import { type CheckFinding, toFailFinding, toOkFinding } from '#core/checks/results.ts';
 import { catchAccessDeniedAsWarning, type DeployCheck } from './check.ts';
 import type { AccountNames } from './names.ts';
 

@@ -1,5 +1,5 @@
 import { renameSync } from 'node:fs';
-import { syncFolderSync, UNFINISHED_SUFFIX } from '../../../io/system/replace-file.ts';
+import { syncFolderSync, UNFINISHED_SUFFIX } from '#io/system/replace-file.ts';
 import { getSnapshotPath, type LogFiles, listFilesBeforeNewestSnapshot } from './files.ts';
 import { removeGradually } from './in-steps.ts';
 import { rebuildDatabase } from './rebuild.ts';

@@ -1,4 +1,4 @@
-import { defineError } from '../../../core/errors.ts';
+import { defineError } from '#core/errors.ts';
 
 /** Bytes that were acknowledged have changed or are missing. */
 export const LogDamaged = defineError('LogDamaged', 'violation', (file: string, why: string) => [

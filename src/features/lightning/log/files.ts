@@ -1,6 +1,6 @@
 import { closeSync, existsSync, openSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { syncFolderSync, UNFINISHED_SUFFIX } from '../../../io/system/replace-file.ts';
+import { syncFolderSync, UNFINISHED_SUFFIX } from '#io/system/replace-file.ts';
 
 /**
  * A node's folder has numbered files. `7-1500.sqlite` is the database at version 1500, before the first write of

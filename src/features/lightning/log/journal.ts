@@ -12,8 +12,8 @@ import {
 } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { promisify } from 'node:util';
-import { getErrorMessage } from '../../../core/errors.ts';
-import { syncFolderSync } from '../../../io/system/replace-file.ts';
+import { getErrorMessage } from '#core/errors.ts';
+import { syncFolderSync } from '#io/system/replace-file.ts';
 import { TargetAway } from '../errors.ts';
 import type { Acknowledged } from './acknowledged.ts';
 import { decodeConsecutiveBatches, encodeBatch, type JournalEntry } from './batch.ts';

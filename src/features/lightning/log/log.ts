@@ -2,8 +2,8 @@ import { closeSync, fsyncSync, ftruncateSync, mkdirSync, open, openSync, rmSync 
 import { dirname, relative } from 'node:path';
 import { promisify } from 'node:util';
 import pLimit from 'p-limit';
-import { getErrorMessage } from '../../../core/errors.ts';
-import { syncFolder, syncFolderSync } from '../../../io/system/replace-file.ts';
+import { getErrorMessage } from '#core/errors.ts';
+import { syncFolder, syncFolderSync } from '#io/system/replace-file.ts';
 import { WriteRefused } from '../errors.ts';
 import { areAllStatementsPragmas } from '../statements.ts';
 import { type Acknowledged, AcknowledgedMark, readAcknowledgedPosition } from './acknowledged.ts';

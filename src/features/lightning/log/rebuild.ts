@@ -1,6 +1,6 @@
 import { fsyncSync, rmSync } from 'node:fs';
 import { DatabaseSync } from 'node:sqlite';
-import { getErrorMessage } from '../../../core/errors.ts';
+import { getErrorMessage } from '#core/errors.ts';
 import { unpackStatements } from '../statements.ts';
 import { dropReplacedWrites } from './current.ts';
 import { LogDamaged } from './errors.ts';

@@ -1,5 +1,5 @@
 import { renameSync } from 'node:fs';
-import { syncFolderSync } from '../../../io/system/replace-file.ts';
+import { syncFolderSync } from '#io/system/replace-file.ts';
 import { WriteRefused } from '../errors.ts';
 import { readAcknowledgedPosition } from './acknowledged.ts';
 import { getVersionDelta } from './decide.ts';

@@ -1,6 +1,6 @@
 import { constants, setPriority } from 'node:os';
 import { parentPort } from 'node:worker_threads';
-import type { WorkerMessage } from '../../../io/threads/worker-pool.ts';
+import type { WorkerMessage } from '#io/threads/worker-pool.ts';
 import type { Compaction } from './compact.ts';
 import type { RebuildRequest } from './rebuild.ts';
 

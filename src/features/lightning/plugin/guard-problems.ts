@@ -1,7 +1,7 @@
 import { rmSync, writeFileSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { ignoreMissingFile } from '../../../io/system/file-errors.ts';
+import { ignoreMissingFile } from '#io/system/file-errors.ts';
 
 /** In the network folder. It exists only if the plugin could not arm one of its guards at the node's last start. */
 const GUARD_PROBLEMS_FILE = 'ledgerhold-guard-problems.txt';

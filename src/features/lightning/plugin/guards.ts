@@ -1,7 +1,7 @@
 import { type ChildProcess, spawn, spawnSync } from 'node:child_process';
 import { randomUUID } from 'node:crypto';
 import { constants, openSync, readFileSync, readlinkSync, rmSync } from 'node:fs';
-import { getErrorMessage, tryOrUndefined } from '../../../core/errors.ts';
+import { getErrorMessage, tryOrUndefined } from '#core/errors.ts';
 
 /*
  * When lightningd sees the end of a plugin's output, it removes the plugin's hooks, and commits without them until its

@@ -1,6 +1,6 @@
 import { readdirSync, readFileSync, readlinkSync } from 'node:fs';
 import { basename } from 'node:path';
-import { tryOrUndefined } from '../../../core/errors.ts';
+import { tryOrUndefined } from '#core/errors.ts';
 
 const SUBDAEMON =
   /^lightning_(channeld|closingd|connectd|dualopend|gossipd|gossip_compactd|hsmd|onchaind|openingd|websocketd)$/;

@@ -1,6 +1,6 @@
 import { spawn } from 'node:child_process';
 import { setTimeout as pause } from 'node:timers/promises';
-import { tryOrUndefined } from '../../../core/errors.ts';
+import { tryOrUndefined } from '#core/errors.ts';
 import type { NodeReport } from '../ports.ts';
 import { GUARD_REMEDY, GUARD_RISK, writeGuardProblems } from './guard-problems.ts';
 import { armGuards, findParentLightningd, type Guards } from './guards.ts';

@@ -1,5 +1,5 @@
-import { getErrorMessage } from '../../../core/errors.ts';
-import { detachChunkBuffer } from '../../../io/streams/chunks.ts';
+import { getErrorMessage } from '#core/errors.ts';
+import { detachChunkBuffer } from '#io/streams/chunks.ts';
 import { WriteRefused } from '../errors.ts';
 import { MAX_FRAME_BYTES } from '../wire.ts';
 import { GrowingBuffer } from './growing-buffer.ts';

@@ -1,4 +1,4 @@
-import { detachChunkBuffer } from '../../../io/streams/chunks.ts';
+import { detachChunkBuffer } from '#io/streams/chunks.ts';
 import { packStatements } from '../statements.ts';
 import { GrowingBuffer } from './growing-buffer.ts';
 import {

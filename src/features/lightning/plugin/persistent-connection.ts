@@ -1,4 +1,4 @@
-import { LedgerholdError } from '../../../core/errors.ts';
+import { LedgerholdError } from '#core/errors.ts';
 import type { AnyWrite, NodeReport, WriteTarget } from '../ports.ts';
 
 export interface ReplicaConnection extends WriteTarget {

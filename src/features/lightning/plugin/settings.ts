@@ -1,10 +1,10 @@
 import { join } from 'node:path';
 import * as z from 'zod';
-import { defineError, getErrorCode, getErrorMessage, type LedgerholdError } from '../../../core/errors.ts';
-import { parseJsonText } from '../../../core/parsing/json.ts';
-import { describeSchemaError } from '../../../core/parsing/schema-error.ts';
-import { writeFileAtomically } from '../../../io/system/replace-file.ts';
-import { readTextFile } from '../../../io/system/text-file.ts';
+import { defineError, getErrorCode, getErrorMessage, type LedgerholdError } from '#core/errors.ts';
+import { parseJsonText } from '#core/parsing/json.ts';
+import { describeSchemaError } from '#core/parsing/schema-error.ts';
+import { writeFileAtomically } from '#io/system/replace-file.ts';
+import { readTextFile } from '#io/system/text-file.ts';
 
 /** Stored in the network folder where lightningd starts its plugins, such as `~/.lightning/bitcoin`. */
 export const SETTINGS_FILE = 'ledgerhold-lightning.json';

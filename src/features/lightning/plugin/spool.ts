@@ -13,8 +13,8 @@ import {
   writeSync,
 } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { getErrorMessage } from '../../../core/errors.ts';
-import { syncFolderSync, writeFileAtomicallySync } from '../../../io/system/replace-file.ts';
+import { getErrorMessage } from '#core/errors.ts';
+import { syncFolderSync, writeFileAtomicallySync } from '#io/system/replace-file.ts';
 import { TargetAway, WriteRefused } from '../errors.ts';
 import { AcknowledgedMark, readAcknowledgedPosition } from '../log/acknowledged.ts';
 import { classifyWrite } from '../log/decide.ts';

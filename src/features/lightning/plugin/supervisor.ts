@@ -1,7 +1,7 @@
 import type { Readable, Writable } from 'node:stream';
-import { getErrorMessage } from '../../../core/errors.ts';
-import { REQUIRED_OPTION } from '../../../core/replication/lightning-option.ts';
-import { formatBytes } from '../../../core/text/format-bytes.ts';
+import { getErrorMessage } from '#core/errors.ts';
+import { REQUIRED_OPTION } from '#core/replication/lightning-option.ts';
+import { formatBytes } from '#core/text/format-bytes.ts';
 import { MAX_FRAME_BYTES } from '../wire.ts';
 import { freeGrownBytes } from './growing-buffer.ts';
 import {

@@ -1,5 +1,5 @@
-import { getErrorMessage, LedgerholdError } from '../../../core/errors.ts';
-import { formatBytes } from '../../../core/text/format-bytes.ts';
+import { getErrorMessage, LedgerholdError } from '#core/errors.ts';
+import { formatBytes } from '#core/text/format-bytes.ts';
 import type { AnyWrite, NodeReport } from '../ports.ts';
 import {
   type ConnectionPorts,

@@ -1,4 +1,4 @@
-import { defineError } from '../../../core/errors.ts';
+import { defineError } from '#core/errors.ts';
 
 /** Replaying the log does not give a valid database. Nothing may be restored from it. */
 export const RebuildFailed = defineError('RebuildFailed', 'violation', (node: string, why: string) => [

@@ -1,6 +1,6 @@
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { syncFolderSync, writeFileAtomicallySync } from '../../../io/system/replace-file.ts';
+import { syncFolderSync, writeFileAtomicallySync } from '#io/system/replace-file.ts';
 import { readTextIfPresent } from '../log/files.ts';
 
 /** A flag stored as a file, which may hold a text. Each change is on stable storage when its call returns. */

@@ -1,5 +1,5 @@
 import { join } from 'node:path';
-import { writeFileAtomicallySync } from '../../../io/system/replace-file.ts';
+import { writeFileAtomicallySync } from '#io/system/replace-file.ts';
 import { readTextIfPresent } from '../log/files.ts';
 
 const getShippedVersionFilePath = (folder: string): string => join(folder, 'in-vault');

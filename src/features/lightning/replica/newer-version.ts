@@ -1,6 +1,6 @@
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { writeFileAtomicallySync } from '../../../io/system/replace-file.ts';
+import { writeFileAtomicallySync } from '#io/system/replace-file.ts';
 import { getVersionDelta } from '../log/decide.ts';
 import { readTextIfPresent } from '../log/files.ts';
 

@@ -3,7 +3,7 @@ import { createServer, type Server, type Socket } from 'node:net';
 import { Readable } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
 import { createDeflate, createInflate, inflateSync } from 'node:zlib';
-import { getErrorMessage } from '../../../core/errors.ts';
+import { getErrorMessage } from '#core/errors.ts';
 import { sumLengths } from '../log/write-all.ts';
 import { packStatements } from '../statements.ts';
 import { encodeUint32, MAX_FRAME_BYTES } from '../wire.ts';

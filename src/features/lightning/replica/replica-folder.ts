@@ -1,7 +1,7 @@
 import { existsSync, mkdirSync, readFileSync, statSync } from 'node:fs';
 import { createServer, type Server } from 'node:net';
 import { join } from 'node:path';
-import { writeFileAtomicallySync } from '../../../io/system/replace-file.ts';
+import { writeFileAtomicallySync } from '#io/system/replace-file.ts';
 import { generatePrivateKey } from '../identity.ts';
 import { FolderInUse } from './errors.ts';
 

@@ -1,7 +1,7 @@
 import type { AddressInfo, Server, Socket } from 'node:net';
 import { join } from 'node:path';
 import { createServer } from 'node:tls';
-import { getErrorMessage } from '../../../core/errors.ts';
+import { getErrorMessage } from '#core/errors.ts';
 import { WriteRefused } from '../errors.ts';
 import { createSelfSignedTlsCredentials } from '../identity.ts';
 import { WriteJournal } from '../log/journal.ts';

@@ -1,7 +1,7 @@
 import type { TLSSocket } from 'node:tls';
-import { getErrorMessage, LedgerholdError } from '../../../core/errors.ts';
-import { detachChunkBuffer } from '../../../io/streams/chunks.ts';
-import { collectV8NewSpace } from '../../../io/system/new-space.ts';
+import { getErrorMessage, LedgerholdError } from '#core/errors.ts';
+import { detachChunkBuffer } from '#io/streams/chunks.ts';
+import { collectV8NewSpace } from '#io/system/new-space.ts';
 import { TargetAway, WriteRefused } from '../errors.ts';
 import { getPeerPin } from '../identity.ts';
 import type { NodeReport } from '../ports.ts';

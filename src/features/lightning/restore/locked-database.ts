@@ -1,6 +1,6 @@
 import { existsSync } from 'node:fs';
 import { DatabaseSync } from 'node:sqlite';
-import { defineError, getErrorMessage } from '../../../core/errors.ts';
+import { defineError, getErrorMessage } from '#core/errors.ts';
 
 export const DatabaseUnusable = defineError('DatabaseUnusable', 'usage', (file: string, reason: string) => [
   `the node’s database ${file} cannot be used: ${reason}`,

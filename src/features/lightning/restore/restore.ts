@@ -1,9 +1,9 @@
 import { link, lstat, mkdir, rm } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { defineError, getErrorCode, LedgerholdError } from '../../../core/errors.ts';
-import { ColdObject } from '../../../core/vault.ts';
-import { ignoreMissingFile } from '../../../io/system/file-errors.ts';
-import { syncFolder } from '../../../io/system/replace-file.ts';
+import { defineError, getErrorCode, LedgerholdError } from '#core/errors.ts';
+import { ColdObject } from '#core/vault.ts';
+import { ignoreMissingFile } from '#io/system/file-errors.ts';
+import { syncFolder } from '#io/system/replace-file.ts';
 import type { Replica } from '../connect.ts';
 import { getVersionDelta } from '../log/decide.ts';
 import { isRecordedSpoolMissing, readSpooledRecords, readSpoolSummary, SPOOLS_FOLDER } from '../plugin/spool.ts';

@@ -1,12 +1,12 @@
 import { existsSync } from 'node:fs';
 import { basename, resolve } from 'node:path';
-import { REQUIRED_OPTION } from '../../../core/replication/lightning-option.ts';
-import type { CommandContext } from '../../../io/process/command.ts';
+import { REQUIRED_OPTION } from '#core/replication/lightning-option.ts';
+import type { CommandContext } from '#io/process/command.ts';
 import {
   getLastOptionValue,
   type LightningdConfig,
   type LightningdOption,
-} from '../../../protocols/lightning/lightningd-config.ts';
+} from '#protocols/lightning/lightningd-config.ts';
 import { probePlugin } from './probe.ts';
 
 const isLedgerholdPlugin = ({ value }: LightningdOption): boolean =>

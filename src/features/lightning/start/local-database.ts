@@ -2,8 +2,8 @@ import { constants, existsSync, readdirSync, readlinkSync, statSync } from 'node
 import { chmod, chown, copyFile, link, rename, rm, stat, writeFile } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
-import { getErrorMessage, tryOrUndefined } from '../../../core/errors.ts';
-import { syncFolder } from '../../../io/system/replace-file.ts';
+import { getErrorMessage, tryOrUndefined } from '#core/errors.ts';
+import { syncFolder } from '#io/system/replace-file.ts';
 import { tryReadDatabaseVars } from '../database-vars.ts';
 import { getSqliteCode } from '../log/rebuild.ts';
 import { readWithoutLock } from '../read-database.ts';

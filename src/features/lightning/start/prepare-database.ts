@@ -2,7 +2,7 @@ import { existsSync, realpathSync } from 'node:fs';
 import { mkdir, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { UNFINISHED_SUFFIX } from '../../../io/system/replace-file.ts';
+import { UNFINISHED_SUFFIX } from '#io/system/replace-file.ts';
 import type { BaseContext } from '../../shared/context.ts';
 import type { Replica } from '../connect.ts';
 import { tryReadDatabaseVars } from '../database-vars.ts';

@@ -1,7 +1,7 @@
 import { spawn } from 'node:child_process';
-import { getErrorMessage } from '../../../core/errors.ts';
-import { REQUIRED_OPTION } from '../../../core/replication/lightning-option.ts';
-import type { CommandContext } from '../../../io/process/command.ts';
+import { getErrorMessage } from '#core/errors.ts';
+import { REQUIRED_OPTION } from '#core/replication/lightning-option.ts';
+import type { CommandContext } from '#io/process/command.ts';
 import { createMessageSplitter, serializeMessage } from '../plugin/messages.ts';
 import { PROBE_ID } from '../plugin/supervisor.ts';
 

@@ -1,4 +1,4 @@
-import type { ReplicaFacts } from '../../../protocols/lightning/replica-facts.ts';
+import type { ReplicaFacts } from '#protocols/lightning/replica-facts.ts';
 import { getVersionDelta } from '../log/decide.ts';
 import type { ReplicaStatus } from '../ports.ts';
 import { getNewerVersion } from '../restore/decide.ts';

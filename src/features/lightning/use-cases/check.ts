@@ -1,8 +1,8 @@
 import { existsSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { getErrorMessage, LedgerholdError } from '../../../core/errors.ts';
-import { isOnMemoryFileSystem } from '../../../io/system/memory-file-system.ts';
-import { getDatabasePath, type LightningdConfig } from '../../../protocols/lightning/lightningd-config.ts';
+import { getErrorMessage, LedgerholdError } from '#core/errors.ts';
+import { isOnMemoryFileSystem } from '#io/system/memory-file-system.ts';
+import { getDatabasePath, type LightningdConfig } from '#protocols/lightning/lightningd-config.ts';
 import type { BaseContext } from '../../shared/context.ts';
 import { tryReadDatabaseVars } from '../database-vars.ts';
 import { NodeRuns } from '../node-running.ts';

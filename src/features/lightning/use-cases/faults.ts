@@ -1,5 +1,5 @@
-import { LedgerholdError } from '../../../core/errors.ts';
-import { formatBytes } from '../../../core/text/format-bytes.ts';
+import { LedgerholdError } from '#core/errors.ts';
+import { formatBytes } from '#core/text/format-bytes.ts';
 import { connectReplica, type ReplicaOptions } from '../connect.ts';
 import { TargetAway } from '../errors.ts';
 import { isNodeRunning } from '../node-running.ts';

@@ -2,19 +2,19 @@ import { existsSync } from 'node:fs';
 import { appendFile, readFile } from 'node:fs/promises';
 import { resolve } from 'node:path';
 import * as z from 'zod';
-import { getErrorMessage, ignoreError } from '../../../core/errors.ts';
-import { REQUIRED_OPTION } from '../../../core/replication/lightning-option.ts';
-import { quoteShellArg } from '../../../core/text/shell-quote.ts';
-import { rewriteFile, writeFileAtomically } from '../../../io/system/replace-file.ts';
+import { getErrorMessage, ignoreError } from '#core/errors.ts';
+import { REQUIRED_OPTION } from '#core/replication/lightning-option.ts';
+import { quoteShellArg } from '#core/text/shell-quote.ts';
+import { rewriteFile, writeFileAtomically } from '#io/system/replace-file.ts';
 import {
   getDatabasePath,
   getLastOptionValue,
   type LightningdConfig,
   type LightningdOption,
-} from '../../../protocols/lightning/lightningd-config.ts';
-import { PLUGIN_FILE, readOptions } from '../../../protocols/lightning/options.ts';
-import { createLightningRpc, MethodMissing } from '../../../protocols/lightning/rpc.ts';
-import { findSocket } from '../../../protocols/lightning/socket.ts';
+} from '#protocols/lightning/lightningd-config.ts';
+import { PLUGIN_FILE, readOptions } from '#protocols/lightning/options.ts';
+import { createLightningRpc, MethodMissing } from '#protocols/lightning/rpc.ts';
+import { findSocket } from '#protocols/lightning/socket.ts';
 import type { BaseContext } from '../../shared/context.ts';
 import { FileNotWritten } from '../../shared/system/new-file.ts';
 import { UsageError } from '../../shared/usage-error.ts';

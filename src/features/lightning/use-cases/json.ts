@@ -1,5 +1,5 @@
 import * as z from 'zod';
-import { Sha256 } from '../../../core/names.ts';
+import { Sha256 } from '#core/names.ts';
 import type { Json } from '../../shared/json.ts';
 import { PluginSettings } from '../plugin/settings.ts';
 import { ReplicaStatus } from '../replica-status.ts';

@@ -1,12 +1,12 @@
 import { basename, dirname } from 'node:path';
-import { formatBytes } from '../../../core/text/format-bytes.ts';
-import { quoteShellArg } from '../../../core/text/shell-quote.ts';
+import { formatBytes } from '#core/text/format-bytes.ts';
+import { quoteShellArg } from '#core/text/shell-quote.ts';
 import {
   getDatabasePath,
   type LightningdConfig,
   type LightningdOption,
   readLightningdConfig,
-} from '../../../protocols/lightning/lightningd-config.ts';
+} from '#protocols/lightning/lightningd-config.ts';
 import type { BaseContext } from '../../shared/context.ts';
 import { connectReplica, type Replica } from '../connect.ts';
 import { TargetAway } from '../errors.ts';

@@ -1,5 +1,5 @@
-import { getDatabasePath } from '../../../protocols/lightning/lightningd-config.ts';
-import { readNodeOptions } from '../../../protocols/lightning/socket.ts';
+import { getDatabasePath } from '#protocols/lightning/lightningd-config.ts';
+import { readNodeOptions } from '#protocols/lightning/socket.ts';
 import type { Replica } from '../connect.ts';
 import { type DatabaseVars, tryReadDatabaseVars } from '../database-vars.ts';
 import { getVersionDelta } from '../log/decide.ts';

@@ -1,7 +1,7 @@
-import { type ProblemFinding, toWarnFinding } from '../../../core/checks/results.ts';
-import { REQUIRED_OPTION } from '../../../core/replication/lightning-option.ts';
-import type { LightningdOption } from '../../../protocols/lightning/lightningd-config.ts';
-import { PLUGIN_FILE } from '../../../protocols/lightning/options.ts';
+import { type ProblemFinding, toWarnFinding } from '#core/checks/results.ts';
+import { REQUIRED_OPTION } from '#core/replication/lightning-option.ts';
+import type { LightningdOption } from '#protocols/lightning/lightningd-config.ts';
+import { PLUGIN_FILE } from '#protocols/lightning/options.ts';
 import { GUARD_REMEDY, GUARD_RISK, readGuardProblems } from '../plugin/guard-problems.ts';
 
 /** Lists the ways in which a node that has the plugin could still commit without it. */

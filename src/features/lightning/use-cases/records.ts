@@ -1,7 +1,7 @@
 import { chmod, link, mkdir, rm } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import * as z from 'zod';
-import { getErrorCode } from '../../../core/errors.ts';
+import { getErrorCode } from '#core/errors.ts';
 import type { BaseContext } from '../../shared/context.ts';
 import { openDecryption } from '../../shared/decryption.ts';
 import type { Json } from '../../shared/json.ts';

@@ -1,8 +1,8 @@
 import { once } from 'node:events';
 import { hostname } from 'node:os';
 import { join } from 'node:path';
-import { createAgeEncryption } from '../../../io/crypto/age.ts';
-import { createKeyFileSigner } from '../../../local/keys/key-file-signer.ts';
+import { createAgeEncryption } from '#io/crypto/age.ts';
+import { createKeyFileSigner } from '#local/keys/key-file-signer.ts';
 import type { BaseContext } from '../../shared/context.ts';
 import { openDecryption } from '../../shared/decryption.ts';
 import { UsageError } from '../../shared/usage-error.ts';

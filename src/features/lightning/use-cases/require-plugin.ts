@@ -1,8 +1,8 @@
 import { appendFile } from 'node:fs/promises';
 import { resolve } from 'node:path';
-import { REQUIRED_OPTION } from '../../../core/replication/lightning-option.ts';
-import type { LightningdConfig } from '../../../protocols/lightning/lightningd-config.ts';
-import { PLUGIN_FILE } from '../../../protocols/lightning/options.ts';
+import { REQUIRED_OPTION } from '#core/replication/lightning-option.ts';
+import type { LightningdConfig } from '#protocols/lightning/lightningd-config.ts';
+import { PLUGIN_FILE } from '#protocols/lightning/options.ts';
 import type { Environment } from '../../shared/context.ts';
 import { probePlugin } from '../start/probe.ts';
 

@@ -1,7 +1,7 @@
 import { createReadStream, existsSync, statSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import type { Vault } from '../../../core/vault.ts';
-import { computeStreamSha256 } from '../../../io/crypto/digest.ts';
+import type { Vault } from '#core/vault.ts';
+import { computeStreamSha256 } from '#io/crypto/digest.ts';
 import type { BaseContext } from '../../shared/context.ts';
 import { UsageError } from '../../shared/usage-error.ts';
 import { openVault, parseVaultLocation } from '../../shared/vaults.ts';

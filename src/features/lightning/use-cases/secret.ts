@@ -1,9 +1,9 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { getErrorMessage } from '../../../core/errors.ts';
-import { quoteShellArg } from '../../../core/text/shell-quote.ts';
-import type { LightningdOption } from '../../../protocols/lightning/lightningd-config.ts';
-import { deriveNodeId, detectSecretFormat } from '../../../protocols/lightning/secret.ts';
+import { getErrorMessage } from '#core/errors.ts';
+import { quoteShellArg } from '#core/text/shell-quote.ts';
+import type { LightningdOption } from '#protocols/lightning/lightningd-config.ts';
+import { deriveNodeId, detectSecretFormat } from '#protocols/lightning/secret.ts';
 
 export type SecretStatus =
   | { readonly kind: 'matches' }

@@ -1,11 +1,11 @@
 import { existsSync } from 'node:fs';
 import { mkdir } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { getErrorMessage } from '../../../core/errors.ts';
-import { describeSchemaError } from '../../../core/parsing/schema-error.ts';
-import { REQUIRED_OPTION } from '../../../core/replication/lightning-option.ts';
-import { quoteShellArg } from '../../../core/text/shell-quote.ts';
-import { getLastOptionValue, type LightningdConfig } from '../../../protocols/lightning/lightningd-config.ts';
+import { getErrorMessage } from '#core/errors.ts';
+import { describeSchemaError } from '#core/parsing/schema-error.ts';
+import { REQUIRED_OPTION } from '#core/replication/lightning-option.ts';
+import { quoteShellArg } from '#core/text/shell-quote.ts';
+import { getLastOptionValue, type LightningdConfig } from '#protocols/lightning/lightningd-config.ts';
 import type { BaseContext } from '../../shared/context.ts';
 import { PACKAGE_ROOT } from '../../shared/system/package-root.ts';
 import { UsageError } from '../../shared/usage-error.ts';

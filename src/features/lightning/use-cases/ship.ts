@@ -1,9 +1,9 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { LedgerholdError } from '../../../core/errors.ts';
-import { createAgeEncryption } from '../../../io/crypto/age.ts';
-import { createKeyFileSigner } from '../../../local/keys/key-file-signer.ts';
+import { LedgerholdError } from '#core/errors.ts';
+import { createAgeEncryption } from '#io/crypto/age.ts';
+import { createKeyFileSigner } from '#local/keys/key-file-signer.ts';
 import type { BaseContext } from '../../shared/context.ts';
 import { UsageError } from '../../shared/usage-error.ts';
 import { openWritableVault, parseVaultLocation } from '../../shared/vaults.ts';

@@ -1,9 +1,9 @@
 import { mkdir, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { DatabaseSync } from 'node:sqlite';
-import { getErrorMessage, LedgerholdError, tryOrUndefined } from '../../../core/errors.ts';
-import { translateDiskFailure } from '../../../io/system/file-errors.ts';
-import { UNFINISHED_SUFFIX } from '../../../io/system/replace-file.ts';
+import { getErrorMessage, LedgerholdError, tryOrUndefined } from '#core/errors.ts';
+import { translateDiskFailure } from '#io/system/file-errors.ts';
+import { UNFINISHED_SUFFIX } from '#io/system/replace-file.ts';
 import type { BaseContext } from '../../shared/context.ts';
 import type { Replica } from '../connect.ts';
 import { queryDatabaseVars, tryReadDatabaseVars } from '../database-vars.ts';

@@ -1,4 +1,4 @@
-import { ColdObject } from '../../../core/vault.ts';
+import { ColdObject } from '#core/vault.ts';
 import type { LightningVaultCheck } from '../ports.ts';
 import { EntryDamaged, type EntryLink } from './entry.ts';
 import { type LogLocation, readVerifiedEntry } from './log.ts';

@@ -1,11 +1,11 @@
 import * as z from 'zod';
-import { toCanonicalBytes } from '../../../core/canonical.ts';
-import { defineError } from '../../../core/errors.ts';
-import { Instant, Sha256 } from '../../../core/names.ts';
-import { tryParseJson } from '../../../core/parsing/json.ts';
-import type { Signer } from '../../../core/ports.ts';
-import { sha256 } from '../../../io/crypto/digest.ts';
-import { computeKeyFingerprint, NotAPublicKey, verifySignature } from '../../../io/crypto/signatures.ts';
+import { toCanonicalBytes } from '#core/canonical.ts';
+import { defineError } from '#core/errors.ts';
+import { Instant, Sha256 } from '#core/names.ts';
+import { tryParseJson } from '#core/parsing/json.ts';
+import type { Signer } from '#core/ports.ts';
+import { sha256 } from '#io/crypto/digest.ts';
+import { computeKeyFingerprint, NotAPublicKey, verifySignature } from '#io/crypto/signatures.ts';
 
 /**
  * The first line of an object in the vault. The second line is its signature, and the rest is the payload: compressed

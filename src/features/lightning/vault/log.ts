@@ -1,11 +1,11 @@
-import { toInstant } from '../../../core/names.ts';
-import { assertStorable, type SizeLimit } from '../../../core/parsing/stored-limits.ts';
-import type { ByteFilter, Clock, Encryption, Signer } from '../../../core/ports.ts';
-import type { Vault } from '../../../core/vault.ts';
-import { toByteStream } from '../../../io/streams/chunks.ts';
-import { getLightningKey, getLightningPrefix } from '../../../vault/layout/layout.ts';
-import { findNewestNumber } from '../../../vault/logs/numbered.ts';
-import { compressZstdSync, createCompressor, createDecompressor } from '../../../vault/transfer/compression.ts';
+import { toInstant } from '#core/names.ts';
+import { assertStorable, type SizeLimit } from '#core/parsing/stored-limits.ts';
+import type { ByteFilter, Clock, Encryption, Signer } from '#core/ports.ts';
+import type { Vault } from '#core/vault.ts';
+import { toByteStream } from '#io/streams/chunks.ts';
+import { getLightningKey, getLightningPrefix } from '#vault/layout/layout.ts';
+import { findNewestNumber } from '#vault/logs/numbered.ts';
+import { compressZstdSync, createCompressor, createDecompressor } from '#vault/transfer/compression.ts';
 import {
   createSignedEntry,
   decodeSignedEntry,

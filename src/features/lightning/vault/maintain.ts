@@ -1,4 +1,4 @@
-import type { ColdObject } from '../../../core/vault.ts';
+import type { ColdObject } from '#core/vault.ts';
 import type { LightningVaultCheck, VaultDamage } from '../ports.ts';
 import { verifyDueEntries } from './check.ts';
 import type { EntryLink } from './entry.ts';

@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import pLimit from 'p-limit';
-import { getErrorMessage } from '../../../core/errors.ts';
-import { computeKeyFingerprint } from '../../../io/crypto/signatures.ts';
+import { getErrorMessage } from '#core/errors.ts';
+import { computeKeyFingerprint } from '#io/crypto/signatures.ts';
 import { WriteRefused } from '../errors.ts';
 import { getVersionDelta } from '../log/decide.ts';
 import { removeGradually } from '../log/in-steps.ts';

@@ -1,8 +1,8 @@
 import { appendFile, mkdir, rename, rm } from 'node:fs/promises';
-import type { ByteFilter } from '../../../core/ports.ts';
-import { ColdObject } from '../../../core/vault.ts';
-import { assertThawed } from '../../../vault/access/cold.ts';
-import { getLightningKey } from '../../../vault/layout/layout.ts';
+import type { ByteFilter } from '#core/ports.ts';
+import { ColdObject } from '#core/vault.ts';
+import { assertThawed } from '#vault/access/cold.ts';
+import { getLightningKey } from '#vault/layout/layout.ts';
 import { getLogPath, getSnapshotPath, type LogFiles } from '../log/files.ts';
 import { rebuildDatabase } from '../log/rebuild.ts';
 import { type Entry, EntryDamaged } from './entry.ts';

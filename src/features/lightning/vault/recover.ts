@@ -1,8 +1,8 @@
 import { appendFileSync, mkdirSync, readSync, rmSync, statSync } from 'node:fs';
 import { join } from 'node:path';
-import { defineError } from '../../../core/errors.ts';
-import type { ByteFilter } from '../../../core/ports.ts';
-import { UNFINISHED_SUFFIX } from '../../../io/system/replace-file.ts';
+import { defineError } from '#core/errors.ts';
+import type { ByteFilter } from '#core/ports.ts';
+import { UNFINISHED_SUFFIX } from '#io/system/replace-file.ts';
 import { getVersionDelta } from '../log/decide.ts';
 import { getLogPath, getSnapshotPath, type LogFiles, openDescriptor } from '../log/files.ts';
 import { readLogFile } from '../log/read.ts';

@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { writeFileAtomicallySync } from '../../../io/system/replace-file.ts';
+import { writeFileAtomicallySync } from '#io/system/replace-file.ts';
 import type { LightningVaultCheck } from '../ports.ts';
 
 /** The file in the node's folder with the last vault check. `ship` writes it, and the replica reports its content. */

@@ -1,6 +1,6 @@
-import { ignoreError } from '../../../core/errors.ts';
-import { sha256 } from '../../../io/crypto/digest.ts';
-import { getLightningKey } from '../../../vault/layout/layout.ts';
+import { ignoreError } from '#core/errors.ts';
+import { sha256 } from '#io/crypto/digest.ts';
+import { getLightningKey } from '#vault/layout/layout.ts';
 import type { LightningVaultCheck } from '../ports.ts';
 import { decodeSignedHeader, EntryDamaged, type EntryLink } from './entry.ts';
 import { findNewestEntryNumber, type LogLocation, MAX_ENTRY_BYTES, readVerifiedEntry } from './log.ts';

@@ -1,7 +1,7 @@
 import { mkdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
-import { getErrorMessage } from '../../../core/errors.ts';
-import type { ByteFilter } from '../../../core/ports.ts';
+import { getErrorMessage } from '#core/errors.ts';
+import type { ByteFilter } from '#core/ports.ts';
 import { WriteRefused } from '../errors.ts';
 import { getLogPath, listLogFiles } from '../log/files.ts';
 import type { WriteJournal } from '../log/journal.ts';

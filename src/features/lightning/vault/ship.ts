@@ -1,5 +1,5 @@
 import { type FileHandle, open } from 'node:fs/promises';
-import { defineError, getErrorCode } from '../../../core/errors.ts';
+import { defineError, getErrorCode } from '#core/errors.ts';
 import { TargetAway } from '../errors.ts';
 import { readAcknowledgedPosition } from '../log/acknowledged.ts';
 import { getVersionDelta } from '../log/decide.ts';

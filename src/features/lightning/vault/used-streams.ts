@@ -1,7 +1,7 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { VaultUnavailable } from '../../../core/vault.ts';
-import { writeFileAtomicallySync } from '../../../io/system/replace-file.ts';
+import { VaultUnavailable } from '#core/vault.ts';
+import { writeFileAtomicallySync } from '#io/system/replace-file.ts';
 import type { LogLocation } from './log.ts';
 
 /**

@@ -1,7 +1,7 @@
 import pLimit from 'p-limit';
-import { sha256 } from '../../../io/crypto/digest.ts';
-import { computeKeyFingerprint } from '../../../io/crypto/signatures.ts';
-import { getLightningKey } from '../../../vault/layout/layout.ts';
+import { sha256 } from '#io/crypto/digest.ts';
+import { computeKeyFingerprint } from '#io/crypto/signatures.ts';
+import { getLightningKey } from '#vault/layout/layout.ts';
 import { WriteRefused } from '../errors.ts';
 import type { LogRecord } from '../log/record.ts';
 import type { Entry } from './entry.ts';

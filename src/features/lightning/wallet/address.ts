@@ -1,6 +1,6 @@
 import { resolve } from 'node:path';
-import { POSTGRES_URL_PARAMETERS } from '../../../core/parsing/normalize-url.ts';
-import { readUserName } from '../../../io/system/user.ts';
+import { POSTGRES_URL_PARAMETERS } from '#core/parsing/normalize-url.ts';
+import { readUserName } from '#io/system/user.ts';
 
 /** Where lightningd's option `wallet` leads. */
 export type Wallet = SqliteWallet | PostgresWallet;

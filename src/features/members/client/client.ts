@@ -1,6 +1,6 @@
-import type { MemberRouteId } from '../../../core/members/api.ts';
-import { type ApiAnswer, type ApiInput, callMemberRoute } from '../../../core/members/api-client.ts';
-import { MemberId } from '../../../core/members/members.ts';
+import type { MemberRouteId } from '#core/members/api.ts';
+import { type ApiAnswer, type ApiInput, callMemberRoute } from '#core/members/api-client.ts';
+import { MemberId } from '#core/members/members.ts';
 import type { BaseContext } from '../../shared/context.ts';
 import { UsageError } from '../../shared/usage-error.ts';
 
@@ -25,7 +25,7 @@ export async function openMemberClient(
     const remedy = 'Give the id that the operator has for you: lower-case letters, digits and hyphens, at most 40.';
     throw new UsageError(`"${member}" is not the id of a member`, remedy);
   }
-  const { createSignedApiSender } = await import('../../../aws/members/api-client.ts');
+  const { createSignedApiSender } = await import('#aws/members/api-client.ts');
   const send = createSignedApiSender(url, signal);
   return { api, member, clock, signal, report, call: (id, input) => callMemberRoute(send, member, id, input) };
 }

@@ -1,10 +1,10 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import * as z from 'zod';
-import { ignoreError } from '../../../core/errors.ts';
-import { DestinationRequest, type HistoryPage, MemberChange, StatusView } from '../../../core/members/api.ts';
-import { MemberApiUnreachable, MemberNotRegistered } from '../../../core/members/api-client.ts';
-import { ADVICE_BEFORE_REGISTRATION, NextStep } from '../../../core/members/next-step.ts';
-import { judgeMember, Standing } from '../../../core/members/standing.ts';
+import { ignoreError } from '#core/errors.ts';
+import { DestinationRequest, type HistoryPage, MemberChange, StatusView } from '#core/members/api.ts';
+import { MemberApiUnreachable, MemberNotRegistered } from '#core/members/api-client.ts';
+import { ADVICE_BEFORE_REGISTRATION, NextStep } from '#core/members/next-step.ts';
+import { judgeMember, Standing } from '#core/members/standing.ts';
 import { UsageError } from '../../shared/usage-error.ts';
 import type { MemberClient } from './client.ts';
 

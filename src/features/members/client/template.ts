@@ -1,4 +1,4 @@
-import type { TemplateKind } from '../../../core/members/format-template.ts';
+import type { TemplateKind } from '#core/members/format-template.ts';
 import { type BucketOptions, parseBucketSpec } from '../policy/bucket-spec.ts';
 import type { MemberPolicy } from '../policy/json.ts';
 import { buildAwsPolicy } from '../policy/policy.ts';

@@ -1,13 +1,13 @@
-import { getRegionIfUsedInNames } from '../../../config/aws/named-region.ts';
-import type { Config } from '../../../config/schema.ts';
-import type { TemplateKind } from '../../../core/members/format-template.ts';
-import type { MemberAccess } from '../../../core/members/policy.ts';
+import { getRegionIfUsedInNames } from '#config/aws/named-region.ts';
+import type { Config } from '#config/schema.ts';
+import type { TemplateKind } from '#core/members/format-template.ts';
+import type { MemberAccess } from '#core/members/policy.ts';
 import {
   type AwsLocation,
   MemberBucketSpec,
   parseAccountRegionalName,
   parseKeyLocation,
-} from '../../../core/members/template.ts';
+} from '#core/members/template.ts';
 import { UsageError } from '../../shared/usage-error.ts';
 import { getOperatorAwsAccount } from '../open-destination.ts';
 

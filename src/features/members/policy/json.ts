@@ -1,5 +1,5 @@
 import * as z from 'zod';
-import { TEMPLATES } from '../../../core/members/format-template.ts';
+import { TEMPLATES } from '#core/members/format-template.ts';
 import type { Json } from '../../shared/json.ts';
 
 const OneOrMany = z.union([z.string(), z.array(z.string())]);

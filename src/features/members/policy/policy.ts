@@ -1,21 +1,21 @@
-import type { Config } from '../../../config/schema.ts';
-import { formatMemberTemplate, type TemplateKind } from '../../../core/members/format-template.ts';
-import { MemberId } from '../../../core/members/members.ts';
+import type { Config } from '#config/schema.ts';
+import { formatMemberTemplate, type TemplateKind } from '#core/members/format-template.ts';
+import { MemberId } from '#core/members/members.ts';
 import {
   buildDeliveryRoleArn,
   buildMemberKeyStatement,
   buildNonAwsUserPolicy,
   type MemberAccess,
-} from '../../../core/members/policy.ts';
+} from '#core/members/policy.ts';
 import {
   type AwsLocation,
   getMemberBucketName,
   type MemberBucketSpec,
   parseAccountRegionalName,
   parseKeyLocation,
-} from '../../../core/members/template.ts';
-import { getMemberPrefix } from '../../../core/names.ts';
-import { readMember } from '../../../vault/members/members.ts';
+} from '#core/members/template.ts';
+import { getMemberPrefix } from '#core/names.ts';
+import { readMember } from '#vault/members/members.ts';
 import type { BaseContext, Context } from '../../shared/context.ts';
 import { UsageError } from '../../shared/usage-error.ts';
 import { getOperatorPartition } from '../open-destination.ts';

@@ -1,14 +1,14 @@
-import type { Loss } from '../../../core/audit/audit.ts';
-import type { Result } from '../../../core/evidence/record.ts';
-import type { Manifest } from '../../../core/sets/manifest.ts';
-import type { Vault } from '../../../core/vault.ts';
-import { mapConcurrent } from '../../../io/async/map-concurrent.ts';
-import { listCitedObjects } from '../../../vault/files/cited-objects.ts';
-import { getTombstoneKey } from '../../../vault/layout/layout.ts';
-import { isKeyOfKind } from '../../../vault/layout/parse-key.ts';
-import { readManifestIfIntact } from '../../../vault/logs/manifests.ts';
-import type { SigningPorts } from '../../../vault/logs/trust.ts';
-import { acceptLoss } from '../../../vault/sets/accepted-losses.ts';
+import type { Loss } from '#core/audit/audit.ts';
+import type { Result } from '#core/evidence/record.ts';
+import type { Manifest } from '#core/sets/manifest.ts';
+import type { Vault } from '#core/vault.ts';
+import { mapConcurrent } from '#io/async/map-concurrent.ts';
+import { listCitedObjects } from '#vault/files/cited-objects.ts';
+import { getTombstoneKey } from '#vault/layout/layout.ts';
+import { isKeyOfKind } from '#vault/layout/parse-key.ts';
+import { readManifestIfIntact } from '#vault/logs/manifests.ts';
+import type { SigningPorts } from '#vault/logs/trust.ts';
+import { acceptLoss } from '#vault/sets/accepted-losses.ts';
 import type { Context } from '../../shared/context.ts';
 import { tryRecordResults } from '../../shared/evidence/evidence.ts';
 

@@ -1,9 +1,9 @@
-import { ConfigMissing } from '../../../config/missing.ts';
-import { isExecutionArn } from '../../../core/aws/executions.ts';
-import type { RestorePlan } from '../../../core/restore/plan.ts';
-import { listRdsTargets } from '../../../core/restore/rds.ts';
-import { listPlacedComponents } from '../../../core/restore/targets.ts';
-import { OrderViolated } from '../../../core/sets/positions.ts';
+import { ConfigMissing } from '#config/missing.ts';
+import { isExecutionArn } from '#core/aws/executions.ts';
+import type { RestorePlan } from '#core/restore/plan.ts';
+import { listRdsTargets } from '#core/restore/rds.ts';
+import { listPlacedComponents } from '#core/restore/targets.ts';
+import { OrderViolated } from '#core/sets/positions.ts';
 import { type BaseContext, type Context, createContext, type VaultContext } from '../../shared/context.ts';
 import { type Recording, withRecording } from '../../shared/evidence/recording.ts';
 import { warnOfExpiringCredentials } from '../../shared/transfer/expiring-credentials.ts';

@@ -1,8 +1,8 @@
 import * as z from 'zod';
-import { GenesisUse } from '../../../core/chain/genesis-use.ts';
-import { ChainRestorePlan, Conflict, Survivor } from '../../../core/restore/chain-plan.ts';
-import { Command, RestorePlan } from '../../../core/restore/plan.ts';
-import { Statement } from '../../../core/restore/takeover.ts';
+import { GenesisUse } from '#core/chain/genesis-use.ts';
+import { ChainRestorePlan, Conflict, Survivor } from '#core/restore/chain-plan.ts';
+import { Command, RestorePlan } from '#core/restore/plan.ts';
+import { Statement } from '#core/restore/takeover.ts';
 import type { Json } from '../../shared/json.ts';
 import type { ApplyResult } from '../contracts/results.ts';
 import {

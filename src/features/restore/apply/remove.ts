@@ -1,6 +1,6 @@
 import * as z from 'zod';
-import { listChainCompanionNodes } from '../../../config/chain/payloads.ts';
-import { findNodeInLeftoverName, LeftoverDatabaseJson } from '../../../core/restore/leftover-databases.ts';
+import { listChainCompanionNodes } from '#config/chain/payloads.ts';
+import { findNodeInLeftoverName, LeftoverDatabaseJson } from '#core/restore/leftover-databases.ts';
 import { requireNamedOrOnlyNode } from '../../shared/config.ts';
 import type { Context } from '../../shared/context.ts';
 import type { Json } from '../../shared/json.ts';

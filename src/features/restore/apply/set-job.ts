@@ -1,9 +1,9 @@
-import { createProtocolLookupWithNodeAgeLimit } from '../../../config/restore/restore-policy.ts';
-import { listPlannedChoices } from '../../../core/restore/fitting-sets.ts';
-import { listPlannedPeerHelp } from '../../../core/restore/peer-help.ts';
-import { getDatabaseNamesByComponent, type RestorePlan } from '../../../core/restore/plan.ts';
-import { formatStatement } from '../../../core/restore/takeover.ts';
-import type { PostgresSource } from '../../../io/postgres/connection.ts';
+import { createProtocolLookupWithNodeAgeLimit } from '#config/restore/restore-policy.ts';
+import { listPlannedChoices } from '#core/restore/fitting-sets.ts';
+import { listPlannedPeerHelp } from '#core/restore/peer-help.ts';
+import { getDatabaseNamesByComponent, type RestorePlan } from '#core/restore/plan.ts';
+import { formatStatement } from '#core/restore/takeover.ts';
+import type { PostgresSource } from '#io/postgres/connection.ts';
 import { requireNamedOrOnlyNode } from '../../shared/config.ts';
 import type { Context } from '../../shared/context.ts';
 import { openDecryption } from '../../shared/decryption.ts';

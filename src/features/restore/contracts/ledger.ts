@@ -1,9 +1,9 @@
-import type { FailoverPlan } from '../../../core/replication/failover-plan.ts';
-import type { DatabasePlan } from '../../../core/restore/database-plan.ts';
-import type { Notice, RunFindings } from '../../../core/restore/notices.ts';
-import type { Command, RestorePlan } from '../../../core/restore/plan.ts';
-import type { Manifest } from '../../../core/sets/manifest.ts';
-import type { Vault } from '../../../core/vault.ts';
+import type { FailoverPlan } from '#core/replication/failover-plan.ts';
+import type { DatabasePlan } from '#core/restore/database-plan.ts';
+import type { Notice, RunFindings } from '#core/restore/notices.ts';
+import type { Command, RestorePlan } from '#core/restore/plan.ts';
+import type { Manifest } from '#core/sets/manifest.ts';
+import type { Vault } from '#core/vault.ts';
 import type { Context, VaultContext } from '../../shared/context.ts';
 import type { RecoveredNode } from '../deployment/node.ts';
 import type { ChainCheck, ChainCheckRequest } from '../ledgers/chain/check.ts';

@@ -1,7 +1,7 @@
-import type { RestorableLog } from '../../../core/restore/choose-points.ts';
-import type { ClockStepChoice } from '../../../core/restore/clock-step.ts';
-import { type DatabasePlan } from '../../../core/restore/database-plan.ts';
-import type { ClockRange, Point } from '../../../core/restore/points.ts';
+import type { RestorableLog } from '#core/restore/choose-points.ts';
+import type { ClockStepChoice } from '#core/restore/clock-step.ts';
+import { type DatabasePlan } from '#core/restore/database-plan.ts';
+import type { ClockRange, Point } from '#core/restore/points.ts';
 import type { Context } from '../../shared/context.ts';
 import { UsageError } from '../../shared/usage-error.ts';
 import type { ConfiguredPart } from '../survey/parts.ts';

@@ -1,4 +1,4 @@
-import type { AcceptableHazard } from '../../../core/restore/objections.ts';
+import type { AcceptableHazard } from '#core/restore/objections.ts';
 import type { VaultContext } from '../../shared/context.ts';
 import { refuseOptions } from '../../shared/usage-error.ts';
 import type { RdsOptions } from '../kinds/rds/choices.ts';

@@ -1,6 +1,6 @@
-import type { ChainHazard } from '../../../core/restore/chain-plan.ts';
-import type { RestorePlan } from '../../../core/restore/plan.ts';
-import type { Statement } from '../../../core/restore/takeover.ts';
+import type { ChainHazard } from '#core/restore/chain-plan.ts';
+import type { RestorePlan } from '#core/restore/plan.ts';
+import type { Statement } from '#core/restore/takeover.ts';
 import type { Context } from '../../shared/context.ts';
 import type { PreparedNode } from '../../shared/nodes.ts';
 import type { ApplyOptions, RestoreStep } from '../kinds/dump/load/restore.ts';

@@ -4,9 +4,9 @@ import {
   DEPLOYMENT_CALL,
   formatKubectl,
   POD_WAIT_SECONDS,
-} from '../../../core/restore/deployments.ts';
-import { isClusterFailure, type WorkloadState, type Workloads } from '../../../core/restore/workloads.ts';
-import { pause } from '../../../local/timers.ts';
+} from '#core/restore/deployments.ts';
+import { isClusterFailure, type WorkloadState, type Workloads } from '#core/restore/workloads.ts';
+import { pause } from '#local/timers.ts';
 import type { Context } from '../../shared/context.ts';
 import { StepFailed, StepLeftToPerson } from '../shared/run-errors.ts';
 import { DeploymentUnusable } from './control.ts';

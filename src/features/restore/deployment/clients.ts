@@ -1,6 +1,6 @@
-import { type DatabaseReader } from '../../../core/aws/probe.ts';
-import { cannotTell, DONE, notDone } from '../../../core/restore/steps.ts';
-import type { DatabaseClient } from '../../../io/postgres/servers/clients.ts';
+import { type DatabaseReader } from '#core/aws/probe.ts';
+import { cannotTell, DONE, notDone } from '#core/restore/steps.ts';
+import type { DatabaseClient } from '#io/postgres/servers/clients.ts';
 import type { RunCondition, RunState } from '../contracts/recovery.ts';
 import { isOverruled } from '../shared/confirmations.ts';
 

@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs';
-import { toFailFinding } from '../../../core/checks/results.ts';
-import type { Deployment } from '../../../core/restore/deployments.ts';
-import { quoteShellArg } from '../../../core/text/shell-quote.ts';
+import { toFailFinding } from '#core/checks/results.ts';
+import type { Deployment } from '#core/restore/deployments.ts';
+import { quoteShellArg } from '#core/text/shell-quote.ts';
 import { type Asker, askShell, type LiveDeployment, type Obstacle, toLocalObstacle } from './deployment.ts';
 
 export const openCommands = (

@@ -2,16 +2,11 @@ import { readFileSync } from 'node:fs';
 import { basename, resolve } from 'node:path';
 import { parse } from 'yaml';
 import * as z from 'zod';
-import { toFailFinding } from '../../../core/checks/results.ts';
-import { tryOrUndefined } from '../../../core/errors.ts';
-import type { ComposeProject } from '../../../core/restore/compose-call.ts';
-import {
-  deletesVolumes,
-  formatCompose,
-  isProjectKnown,
-  listStoppedServices,
-} from '../../../core/restore/compose-call.ts';
-import { quoteShellArg } from '../../../core/text/shell-quote.ts';
+import { toFailFinding } from '#core/checks/results.ts';
+import { tryOrUndefined } from '#core/errors.ts';
+import type { ComposeProject } from '#core/restore/compose-call.ts';
+import { deletesVolumes, formatCompose, isProjectKnown, listStoppedServices } from '#core/restore/compose-call.ts';
+import { quoteShellArg } from '#core/text/shell-quote.ts';
 import { checkCommands } from './commands.ts';
 import type { Asker, LiveDeployment, Obstacle, Service } from './deployment.ts';
 import { askShell, parseAnswer, requireOutput } from './deployment.ts';

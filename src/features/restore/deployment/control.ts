@@ -1,8 +1,8 @@
-import { findDenial } from '../../../core/aws/denial.ts';
-import { defineError, tryRead } from '../../../core/errors.ts';
-import { isAppService, type NodeControl } from '../../../core/restore/deployments.ts';
-import type { Command } from '../../../core/restore/plan.ts';
-import { cannotTell, DONE, notDone, type StepCheck } from '../../../core/restore/steps.ts';
+import { findDenial } from '#core/aws/denial.ts';
+import { defineError, tryRead } from '#core/errors.ts';
+import { isAppService, type NodeControl } from '#core/restore/deployments.ts';
+import type { Command } from '#core/restore/plan.ts';
+import { cannotTell, DONE, notDone, type StepCheck } from '#core/restore/steps.ts';
 import type { Context } from '../../shared/context.ts';
 import type { Recovery, Step } from '../contracts/recovery.ts';
 import { DeploymentUnreadable, type Service } from './deployment.ts';

@@ -1,6 +1,6 @@
-import type { ProblemFinding } from '../../../core/checks/results.ts';
-import { defineError } from '../../../core/errors.ts';
-import { runProgram } from '../../../io/process/program.ts';
+import type { ProblemFinding } from '#core/checks/results.ts';
+import { defineError } from '#core/errors.ts';
+import { runProgram } from '#io/process/program.ts';
 import type { Context } from '../../shared/context.ts';
 
 /** A unit, a Compose or ECS service, or a Kubernetes Deployment of a node. */

@@ -1,19 +1,13 @@
-import { translateAwsError } from '../../../aws/clients/translate-error.ts';
-import type { EcsCluster } from '../../../aws/deployment/ecs-services.ts';
-import { toFailFinding, toWarnFinding } from '../../../core/checks/results.ts';
-import type { LedgerholdError } from '../../../core/errors.ts';
-import {
-  ECS_STOP_TAG,
-  type EcsCall,
-  type EcsServices,
-  isEcsApp,
-  listEcsServices,
-} from '../../../core/restore/deployments.ts';
-import { mapConcurrent } from '../../../io/async/map-concurrent.ts';
+import { translateAwsError } from '#aws/clients/translate-error.ts';
+import type { EcsCluster } from '#aws/deployment/ecs-services.ts';
+import { toFailFinding, toWarnFinding } from '#core/checks/results.ts';
+import type { LedgerholdError } from '#core/errors.ts';
+import { ECS_STOP_TAG, type EcsCall, type EcsServices, isEcsApp, listEcsServices } from '#core/restore/deployments.ts';
+import { mapConcurrent } from '#io/async/map-concurrent.ts';
 import { DeploymentUnreadable, type LiveDeployment, type Obstacle, type Service } from './deployment.ts';
 
 const openCluster = async (ecs: EcsServices): Promise<EcsCluster> =>
-  (await import('../../../aws/deployment/ecs-services.ts')).openEcsCluster(ecs);
+  (await import('#aws/deployment/ecs-services.ts')).openEcsCluster(ecs);
 
 export function openEcs(ecs: EcsServices): LiveDeployment {
   const askEach = async <T>(ask: (cluster: EcsCluster, name: string) => Promise<T>): Promise<T[]> => {

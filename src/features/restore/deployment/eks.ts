@@ -1,16 +1,16 @@
-import { findDenial } from '../../../core/aws/denial.ts';
-import { toFailFinding, toWarnFinding } from '../../../core/checks/results.ts';
-import { tryRead } from '../../../core/errors.ts';
-import { type EksWorkloads, toWorkloadScope } from '../../../core/restore/deployments.ts';
-import { getEksFunctionName } from '../../../core/restore/eks-function.ts';
-import type { WorkloadAccess, Workloads } from '../../../core/restore/workloads.ts';
-import { sha256 } from '../../../io/crypto/digest.ts';
-import { pause } from '../../../local/timers.ts';
+import { findDenial } from '#core/aws/denial.ts';
+import { toFailFinding, toWarnFinding } from '#core/checks/results.ts';
+import { tryRead } from '#core/errors.ts';
+import { type EksWorkloads, toWorkloadScope } from '#core/restore/deployments.ts';
+import { getEksFunctionName } from '#core/restore/eks-function.ts';
+import type { WorkloadAccess, Workloads } from '#core/restore/workloads.ts';
+import { sha256 } from '#io/crypto/digest.ts';
+import { pause } from '#local/timers.ts';
 import type { Asker, LiveDeployment, Obstacle } from './deployment.ts';
 import { askCluster, INSTALL_BLOCK, listReplicaCautions, toMissingObstacle, toServices } from './workloads.ts';
 
 export async function openEksWorkloads({ signal }: Asker, eks: EksWorkloads): Promise<Workloads> {
-  const { openEksFunction } = await import('../../../aws/deployment/eks-function.ts');
+  const { openEksFunction } = await import('#aws/deployment/eks-function.ts');
   const { namespace, deployments } = toWorkloadScope(eks);
   return openEksFunction({
     name: getEksFunctionName(eks.network, eks.node, sha256),

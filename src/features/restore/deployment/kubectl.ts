@@ -1,9 +1,9 @@
-import { tryOrUndefined } from '../../../core/errors.ts';
-import { formatKubectl, type KubernetesWorkloads } from '../../../core/restore/deployments.ts';
-import { FIELD_MANAGER } from '../../../core/restore/start-block.ts';
-import { ClusterRefused, ClusterUnavailable } from '../../../core/restore/workloads.ts';
-import { quoteShellArg } from '../../../core/text/shell-quote.ts';
-import { type Annotations, type KubernetesApi, parseResources, type Resource } from '../../../io/kubernetes/api.ts';
+import { tryOrUndefined } from '#core/errors.ts';
+import { formatKubectl, type KubernetesWorkloads } from '#core/restore/deployments.ts';
+import { FIELD_MANAGER } from '#core/restore/start-block.ts';
+import { ClusterRefused, ClusterUnavailable } from '#core/restore/workloads.ts';
+import { quoteShellArg } from '#core/text/shell-quote.ts';
+import { type Annotations, type KubernetesApi, parseResources, type Resource } from '#io/kubernetes/api.ts';
 import { type Answer, type Asker, askShell } from './deployment.ts';
 
 export const KUBECTL_ACCESS =

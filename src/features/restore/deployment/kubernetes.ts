@@ -1,8 +1,8 @@
-import { toFailFinding, toWarnFinding } from '../../../core/checks/results.ts';
-import { type KubernetesWorkloads, toWorkloadScope } from '../../../core/restore/deployments.ts';
-import type { Manager, WorkloadAccess, Workloads } from '../../../core/restore/workloads.ts';
-import { getReplicas, listManagers } from '../../../io/kubernetes/resources.ts';
-import { createWorkloads } from '../../../io/kubernetes/workloads.ts';
+import { toFailFinding, toWarnFinding } from '#core/checks/results.ts';
+import { type KubernetesWorkloads, toWorkloadScope } from '#core/restore/deployments.ts';
+import type { Manager, WorkloadAccess, Workloads } from '#core/restore/workloads.ts';
+import { getReplicas, listManagers } from '#io/kubernetes/resources.ts';
+import { createWorkloads } from '#io/kubernetes/workloads.ts';
 import { type Asker, type LiveDeployment, type Obstacle, toLocalObstacle } from './deployment.ts';
 import { createKubectlApi, KUBECTL_ACCESS, type KubectlApi } from './kubectl.ts';
 import { askCluster, INSTALL_BLOCK, listReplicaCautions, toMissingObstacle, toServices } from './workloads.ts';

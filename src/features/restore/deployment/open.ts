@@ -1,10 +1,10 @@
 import { isDeepStrictEqual } from 'node:util';
-import { isSetNode } from '../../../config/order.ts';
-import type { Config } from '../../../config/schema.ts';
-import type { ClusterWorkloads, Deployment, EksWorkloads } from '../../../core/restore/deployments.ts';
-import type { Workloads } from '../../../core/restore/workloads.ts';
-import { getProtocol } from '../../../protocols/registry.ts';
-import type { DeploymentConfig } from '../../../protocols/schema/node-schema.ts';
+import { isSetNode } from '#config/order.ts';
+import type { Config } from '#config/schema.ts';
+import type { ClusterWorkloads, Deployment, EksWorkloads } from '#core/restore/deployments.ts';
+import type { Workloads } from '#core/restore/workloads.ts';
+import { getProtocol } from '#protocols/registry.ts';
+import type { DeploymentConfig } from '#protocols/schema/node-schema.ts';
 import type { LoadedConfig } from '../../shared/config.ts';
 import type { Context } from '../../shared/context.ts';
 import { openCommands } from './commands.ts';

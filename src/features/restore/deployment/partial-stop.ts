@@ -1,6 +1,6 @@
-import { listPlannedPeerHelp } from '../../../core/restore/peer-help.ts';
-import type { Command } from '../../../core/restore/plan.ts';
-import { byHand } from '../../../core/restore/steps.ts';
+import { listPlannedPeerHelp } from '#core/restore/peer-help.ts';
+import type { Command } from '#core/restore/plan.ts';
+import { byHand } from '#core/restore/steps.ts';
 import type { RecoveredNode } from './node.ts';
 
 const RUNNING_ROLES = ['participant', 'mediator', 'sequencer'];

@@ -1,10 +1,10 @@
 import { readFile } from 'node:fs/promises';
 import { resolve } from 'node:path';
 import { parseEnv } from 'node:util';
-import { type Deployment, formatKubectl, toWorkloadScope } from '../../../core/restore/deployments.ts';
-import { quoteShellArg } from '../../../core/text/shell-quote.ts';
-import { runProgram } from '../../../io/process/program.ts';
-import { splitShellWords } from '../../../io/process/shell-words.ts';
+import { type Deployment, formatKubectl, toWorkloadScope } from '#core/restore/deployments.ts';
+import { quoteShellArg } from '#core/text/shell-quote.ts';
+import { runProgram } from '#io/process/program.ts';
+import { splitShellWords } from '#io/process/shell-words.ts';
 import type { Environment } from '../../shared/context.ts';
 import type { Asker } from './deployment.ts';
 import { openEksWorkloads } from './eks.ts';

@@ -1,6 +1,6 @@
-import { toFailFinding, toWarnFinding } from '../../../core/checks/results.ts';
-import { formatSystemctl, type SystemdUnits, toUnitName } from '../../../core/restore/deployments.ts';
-import { quoteShellArg } from '../../../core/text/shell-quote.ts';
+import { toFailFinding, toWarnFinding } from '#core/checks/results.ts';
+import { formatSystemctl, type SystemdUnits, toUnitName } from '#core/restore/deployments.ts';
+import { quoteShellArg } from '#core/text/shell-quote.ts';
 import type { Asker, LiveDeployment, Obstacle, Service } from './deployment.ts';
 import { askShell, requireOutput, toLocalObstacle } from './deployment.ts';
 

@@ -1,6 +1,6 @@
-import { toFailFinding, toWarnFinding } from '../../../core/checks/results.ts';
-import { type ClusterWorkloads, isClusterApp } from '../../../core/restore/deployments.ts';
-import { isClusterFailure, type WorkloadState } from '../../../core/restore/workloads.ts';
+import { toFailFinding, toWarnFinding } from '#core/checks/results.ts';
+import { type ClusterWorkloads, isClusterApp } from '#core/restore/deployments.ts';
+import { isClusterFailure, type WorkloadState } from '#core/restore/workloads.ts';
 import { DeploymentUnreadable, type Obstacle, type Service } from './deployment.ts';
 
 // What kubectl and EKS have in common.

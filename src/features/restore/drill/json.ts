@@ -1,6 +1,6 @@
 import * as z from 'zod';
-import { Comparison } from '../../../core/sets/comparison.ts';
-import { Coverage, DrillRecord, findComparison, splitCoverage } from '../../../core/sets/drill.ts';
+import { Comparison } from '#core/sets/comparison.ts';
+import { Coverage, DrillRecord, findComparison, splitCoverage } from '#core/sets/drill.ts';
 import type { Json } from '../../shared/json.ts';
 import type { DrillReport } from './run-drill.ts';
 

@@ -1,6 +1,6 @@
-import { explainUntestable } from '../../../config/restore/restore-tests.ts';
-import type { ByteFilter } from '../../../core/ports.ts';
-import { describeDecidingStep } from '../../../core/sets/drill.ts';
+import { explainUntestable } from '#config/restore/restore-tests.ts';
+import type { ByteFilter } from '#core/ports.ts';
+import { describeDecidingStep } from '#core/sets/drill.ts';
 import { backUpNode } from '../../backup/back-up-node.ts';
 import { requireNamedOrOnlyNode } from '../../shared/config.ts';
 import type { Context } from '../../shared/context.ts';
@@ -17,7 +17,7 @@ export interface TestKey {
 
 export async function createTestKey({ config }: Pick<Context, 'config'>): Promise<TestKey> {
   if (config.encryption === 'none') return {};
-  const { createAgeDecryption, generateAgeIdentity } = await import('../../../io/crypto/age.ts');
+  const { createAgeDecryption, generateAgeIdentity } = await import('#io/crypto/age.ts');
   const { identity, recipient } = await generateAgeIdentity();
   return { recipient, decrypt: createAgeDecryption(identity) };
 }

@@ -1,23 +1,23 @@
-import { defineError } from '../../../core/errors.ts';
-import { parseConnection } from '../../../io/postgres/connection.ts';
-import { withDatabaseServer } from '../../../io/postgres/servers/database-server.ts';
-import type { DatabaseLogin } from '../../../io/postgres/servers/isolated.ts';
-import { openSnapshotWithoutNotes } from '../../../io/postgres/sessions/snapshot.ts';
+import { defineError } from '#core/errors.ts';
+import { parseConnection } from '#io/postgres/connection.ts';
+import { withDatabaseServer } from '#io/postgres/servers/database-server.ts';
+import type { DatabaseLogin } from '#io/postgres/servers/isolated.ts';
+import { openSnapshotWithoutNotes } from '#io/postgres/sessions/snapshot.ts';
 import {
   describeHang,
   describeMissingBlocks,
   describeSilence,
   ORDERER_GUIDE,
-} from '../../../protocols/canton/orderer/messages.ts';
-import { listQuorumPairs, type SynchronizerPart } from '../../../protocols/canton/orderer/outlook.ts';
+} from '#protocols/canton/orderer/messages.ts';
+import { listQuorumPairs, type SynchronizerPart } from '#protocols/canton/orderer/outlook.ts';
 import {
   getSilenceSeconds,
   hasPeerWithBlocks,
   predictRestart,
   type Restart,
   type RestoredPair,
-} from '../../../protocols/canton/orderer/restart.ts';
-import { queryRestartState } from '../../../protocols/canton/orderer/state.ts';
+} from '#protocols/canton/orderer/restart.ts';
+import { queryRestartState } from '#protocols/canton/orderer/state.ts';
 
 export const SequencerHangs = defineError('SequencerHangs', 'violation', (hang: string) => [
   hang,

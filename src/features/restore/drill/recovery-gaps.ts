@@ -1,14 +1,10 @@
-import { listRegionalValues } from '../../../config/aws/second-account.ts';
-import { isSetNode } from '../../../config/order.ts';
-import type { Config } from '../../../config/schema.ts';
-import {
-  formatMissingNamesAsYaml,
-  mapSettingsToRegion,
-  type UnmappedName,
-} from '../../../core/restore/other-region.ts';
-import { listSetKmsKeys, replaceEncryptionKeys } from '../../../core/rotation/node-keys.ts';
-import type { Vault } from '../../../core/vault.ts';
-import { findNewestManifest } from '../../../vault/sets/newest.ts';
+import { listRegionalValues } from '#config/aws/second-account.ts';
+import { isSetNode } from '#config/order.ts';
+import type { Config } from '#config/schema.ts';
+import { formatMissingNamesAsYaml, mapSettingsToRegion, type UnmappedName } from '#core/restore/other-region.ts';
+import { listSetKmsKeys, replaceEncryptionKeys } from '#core/rotation/node-keys.ts';
+import type { Vault } from '#core/vault.ts';
+import { findNewestManifest } from '#vault/sets/newest.ts';
 import { listCopiedComponents } from '../kinds/kinds.ts';
 
 /** Something that a recovery in the second account needs, and that a test there does without or brings itself. */

@@ -1,13 +1,13 @@
 import { parse } from 'yaml';
-import type { Config } from '../../../config/schema.ts';
-import { formatSetId } from '../../../core/names.ts';
-import type { RdsLocation } from '../../../core/restore/other-region.ts';
-import { isSameVault } from '../../../core/vault.ts';
-import { listUncopiedComponents } from '../../../vault/copies/usable-copy.ts';
-import type { StoredManifest } from '../../../vault/logs/manifests.ts';
-import { resolveTrustedKeys } from '../../../vault/logs/trust.ts';
-import { readStoredConfigs } from '../../../vault/records/configs.ts';
-import { readManifestsNewestFirst } from '../../../vault/sets/newest.ts';
+import type { Config } from '#config/schema.ts';
+import { formatSetId } from '#core/names.ts';
+import type { RdsLocation } from '#core/restore/other-region.ts';
+import { isSameVault } from '#core/vault.ts';
+import { listUncopiedComponents } from '#vault/copies/usable-copy.ts';
+import type { StoredManifest } from '#vault/logs/manifests.ts';
+import { resolveTrustedKeys } from '#vault/logs/trust.ts';
+import { readStoredConfigs } from '#vault/records/configs.ts';
+import { readManifestsNewestFirst } from '#vault/sets/newest.ts';
 import { queryOrWarn } from '../../backup/warn.ts';
 import type { VaultContext } from '../../shared/context.ts';
 import { UsageError } from '../../shared/usage-error.ts';
@@ -23,7 +23,7 @@ export async function findOwnSecondAccount(ctx: VaultContext): Promise<RdsLocati
   // There, the snapshots have no copies, and the restored databases would collide with those of scheduled tests.
   if (account === aws.account && region === aws.region) return undefined;
   if (!isSameVault(await openVault(secondVault, loaded), await ctx.openVault())) return undefined;
-  const { tryFetchCallerAccount } = await import('../../../aws/account/retained.ts');
+  const { tryFetchCallerAccount } = await import('#aws/account/retained.ts');
   return (await tryFetchCallerAccount(region)) === account ? { account, region } : undefined;
 }
 

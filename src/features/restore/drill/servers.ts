@@ -1,10 +1,6 @@
-import { listChainCompanionNodes } from '../../../config/chain/payloads.ts';
-import { PLAIN_DUMP } from '../../../io/postgres/dumps/pglite-dump.ts';
-import {
-  type IsolatedServer,
-  startIsolatedPglite,
-  startIsolatedPostgres,
-} from '../../../io/postgres/servers/isolated.ts';
+import { listChainCompanionNodes } from '#config/chain/payloads.ts';
+import { PLAIN_DUMP } from '#io/postgres/dumps/pglite-dump.ts';
+import { type IsolatedServer, startIsolatedPglite, startIsolatedPostgres } from '#io/postgres/servers/isolated.ts';
 import type { LoadedConfig } from '../../shared/config.ts';
 import type { VaultContext } from '../../shared/context.ts';
 import type { ServerSpec } from '../contracts/set-test.ts';

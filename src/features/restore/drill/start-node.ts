@@ -1,12 +1,12 @@
-import { defineError, LedgerholdError } from '../../../core/errors.ts';
-import { ORDERING_STEP } from '../../../core/sets/drill-step-labels.ts';
-import { toPrintableLine } from '../../../core/text/printable.ts';
-import { settlesWithin } from '../../../io/async/time-limit.ts';
-import { createGuardedHttp } from '../../../io/http/http.ts';
-import type { DatabaseLogin } from '../../../io/postgres/servers/isolated.ts';
-import { type ProgramGroup, startProgramGroup } from '../../../io/process/program-group.ts';
-import { splitShellWords } from '../../../io/process/shell-words.ts';
-import { pause } from '../../../local/timers.ts';
+import { defineError, LedgerholdError } from '#core/errors.ts';
+import { ORDERING_STEP } from '#core/sets/drill-step-labels.ts';
+import { toPrintableLine } from '#core/text/printable.ts';
+import { settlesWithin } from '#io/async/time-limit.ts';
+import { createGuardedHttp } from '#io/http/http.ts';
+import type { DatabaseLogin } from '#io/postgres/servers/isolated.ts';
+import { type ProgramGroup, startProgramGroup } from '#io/process/program-group.ts';
+import { splitShellWords } from '#io/process/shell-words.ts';
+import { pause } from '#local/timers.ts';
 import type { RunStep, StepOptions } from '../shared/drill-steps.ts';
 import {
   assertNoHang,

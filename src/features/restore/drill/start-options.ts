@@ -1,4 +1,4 @@
-import { SecondsOrZero } from '../../../protocols/schema/values.ts';
+import { SecondsOrZero } from '#protocols/schema/values.ts';
 import type { VaultContext } from '../../shared/context.ts';
 import { UsageError } from '../../shared/usage-error.ts';
 import type { StartOptions } from './start-node.ts';

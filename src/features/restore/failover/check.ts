@@ -1,16 +1,16 @@
-import { LedgerholdError } from '../../../core/errors.ts';
-import { assessFailover } from '../../../core/replication/failover.ts';
-import type { FailoverPlan } from '../../../core/replication/failover-plan.ts';
-import { addTransitiveReaders, listReaderSourcePairs } from '../../../core/restore/network-plan.ts';
-import { maskAddress } from '../../../core/text/mask-command.ts';
+import { LedgerholdError } from '#core/errors.ts';
+import { assessFailover } from '#core/replication/failover.ts';
+import type { FailoverPlan } from '#core/replication/failover-plan.ts';
+import { addTransitiveReaders, listReaderSourcePairs } from '#core/restore/network-plan.ts';
+import { maskAddress } from '#core/text/mask-command.ts';
 import {
   formatSourceWithoutCredentials,
   type PostgresSource,
   parseDatabaseNameFromAddress,
-} from '../../../io/postgres/connection.ts';
-import { queryPromotionTime } from '../../../io/postgres/replication/promotion.ts';
-import { createDirectReader } from '../../../protocols/readers/database-reader.ts';
-import { getProtocol } from '../../../protocols/registry.ts';
+} from '#io/postgres/connection.ts';
+import { queryPromotionTime } from '#io/postgres/replication/promotion.ts';
+import { createDirectReader } from '#protocols/readers/database-reader.ts';
+import { getProtocol } from '#protocols/registry.ts';
 import type { LoadedConfig } from '../../shared/config.ts';
 import type { Context } from '../../shared/context.ts';
 import { resolvePostgresSource } from '../../shared/nodes.ts';

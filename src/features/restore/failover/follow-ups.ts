@@ -1,8 +1,8 @@
-import type { PostFailoverComponent } from '../../../core/replication/failover.ts';
-import type { NetworkPlan } from '../../../core/restore/network-plan.ts';
-import { findUncomparedMembersOfRestoredSources, type OutsideMembers } from '../../../core/sets/outside-members.ts';
-import { getReadingIfKnown, type Invariant } from '../../../core/sets/positions.ts';
-import { getProtocol } from '../../../protocols/registry.ts';
+import type { PostFailoverComponent } from '#core/replication/failover.ts';
+import type { NetworkPlan } from '#core/restore/network-plan.ts';
+import { findUncomparedMembersOfRestoredSources, type OutsideMembers } from '#core/sets/outside-members.ts';
+import { getReadingIfKnown, type Invariant } from '#core/sets/positions.ts';
+import { getProtocol } from '#protocols/registry.ts';
 import type { ConfiguredPart } from '../survey/parts.ts';
 import type { StandbyMove } from './successors.ts';
 

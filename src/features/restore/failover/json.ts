@@ -1,5 +1,5 @@
 import * as z from 'zod';
-import { FailoverPlan } from '../../../core/replication/failover-plan.ts';
+import { FailoverPlan } from '#core/replication/failover-plan.ts';
 import type { Json } from '../../shared/json.ts';
 import { OrdererProblem } from '../survey/orderers.ts';
 import type { FailoverResult } from './failover.ts';

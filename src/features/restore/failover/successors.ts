@@ -1,21 +1,17 @@
-import type { ComponentConfig } from '../../../config/nodes.ts';
-import { defineError, getErrorCode, LedgerholdError } from '../../../core/errors.ts';
-import type { NoWritesEvidence, PostFailoverComponent, StandbyState } from '../../../core/replication/failover.ts';
-import type { FailoverPlan } from '../../../core/replication/failover-plan.ts';
-import type { Statement } from '../../../core/restore/takeover.ts';
-import { CaptureFailed } from '../../../core/sets/receipts.ts';
-import {
-  formatSourceWithoutCredentials,
-  type PostgresSource,
-  parseConnection,
-} from '../../../io/postgres/connection.ts';
-import { LoginRefused, WrongPassword } from '../../../io/postgres/errors.ts';
-import { isServerFullError } from '../../../io/postgres/failures.ts';
-import { type IdlePrimary, queryIdlePrimary, withStandbySnapshot } from '../../../io/postgres/replication/standby.ts';
-import { withDatabaseServer } from '../../../io/postgres/servers/database-server.ts';
-import type { ToolOptions } from '../../../io/postgres/tools.ts';
-import { queryRestartState } from '../../../protocols/canton/orderer/state.ts';
-import { getProtocol } from '../../../protocols/registry.ts';
+import type { ComponentConfig } from '#config/nodes.ts';
+import { defineError, getErrorCode, LedgerholdError } from '#core/errors.ts';
+import type { NoWritesEvidence, PostFailoverComponent, StandbyState } from '#core/replication/failover.ts';
+import type { FailoverPlan } from '#core/replication/failover-plan.ts';
+import type { Statement } from '#core/restore/takeover.ts';
+import { CaptureFailed } from '#core/sets/receipts.ts';
+import { formatSourceWithoutCredentials, type PostgresSource, parseConnection } from '#io/postgres/connection.ts';
+import { LoginRefused, WrongPassword } from '#io/postgres/errors.ts';
+import { isServerFullError } from '#io/postgres/failures.ts';
+import { type IdlePrimary, queryIdlePrimary, withStandbySnapshot } from '#io/postgres/replication/standby.ts';
+import { withDatabaseServer } from '#io/postgres/servers/database-server.ts';
+import type { ToolOptions } from '#io/postgres/tools.ts';
+import { queryRestartState } from '#protocols/canton/orderer/state.ts';
+import { getProtocol } from '#protocols/registry.ts';
 import type { LoadedConfig } from '../../shared/config.ts';
 import type { Context } from '../../shared/context.ts';
 import { openDatabase } from '../../shared/databases/database-readers.ts';

@@ -1,6 +1,6 @@
-import type { SetNode } from '../../../config/nodes.ts';
-import type { BackupKind } from '../../../core/kinds/kind.ts';
-import type { RestorePlan } from '../../../core/restore/plan.ts';
+import type { SetNode } from '#config/nodes.ts';
+import type { BackupKind } from '#core/kinds/kind.ts';
+import type { RestorePlan } from '#core/restore/plan.ts';
 import type { PlanChoices, RestoreKind } from '../contracts/kind.ts';
 import type { LogSource } from '../contracts/logs.ts';
 import { dumpKind } from './dump/kind.ts';

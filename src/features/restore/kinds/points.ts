@@ -1,22 +1,22 @@
 import { isDeepStrictEqual } from 'node:util';
-import type { SetNode } from '../../../config/nodes.ts';
-import { tryRead } from '../../../core/errors.ts';
-import { formatIsoSeconds } from '../../../core/names.ts';
-import type { RestorableLog } from '../../../core/restore/choose-points.ts';
-import { type ClockStepChoice, FIRST_STOP, findClockStepChoice } from '../../../core/restore/clock-step.ts';
-import { type DatabasePlan } from '../../../core/restore/database-plan.ts';
-import { choosePointsWithLeaders } from '../../../core/restore/leading-points.ts';
-import { listReaderSourcePairs } from '../../../core/restore/network-plan.ts';
+import type { SetNode } from '#config/nodes.ts';
+import { tryRead } from '#core/errors.ts';
+import { formatIsoSeconds } from '#core/names.ts';
+import type { RestorableLog } from '#core/restore/choose-points.ts';
+import { type ClockStepChoice, FIRST_STOP, findClockStepChoice } from '#core/restore/clock-step.ts';
+import { type DatabasePlan } from '#core/restore/database-plan.ts';
+import { choosePointsWithLeaders } from '#core/restore/leading-points.ts';
+import { listReaderSourcePairs } from '#core/restore/network-plan.ts';
 import {
   assertClockSkewWithinMargin,
   expandLostComponents,
   LogMissing,
   type Point,
   SOURCE_MARGIN_SECONDS,
-} from '../../../core/restore/points.ts';
-import type { Invariant } from '../../../core/sets/positions.ts';
-import { memoize } from '../../../io/async/memoize.ts';
-import { readTimelines } from '../../../vault/sets/discarded.ts';
+} from '#core/restore/points.ts';
+import type { Invariant } from '#core/sets/positions.ts';
+import { memoize } from '#io/async/memoize.ts';
+import { readTimelines } from '#vault/sets/discarded.ts';
 import type { Context } from '../../shared/context.ts';
 import { parseRequestTime } from '../../shared/requests/request-time.ts';
 import { type LogSource, type PointOptions, parseTimelineChoices, type TransactionLog } from '../contracts/logs.ts';

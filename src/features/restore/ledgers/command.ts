@@ -1,11 +1,11 @@
-import type { SetNode } from '../../../config/nodes.ts';
-import { isSetNode } from '../../../config/order.ts';
+import type { SetNode } from '#config/nodes.ts';
+import { isSetNode } from '#config/order.ts';
 import type {
   DumpCommandPorts,
   LedgerCommand,
   LedgerCommandOptions,
   LedgerCommandResult,
-} from '../../../protocols/contracts/ledger-command.ts';
+} from '#protocols/contracts/ledger-command.ts';
 import { requireNamedOrOnlyNode, UnknownNode } from '../../shared/config.ts';
 import type { Context } from '../../shared/context.ts';
 import { withRecording } from '../../shared/evidence/recording.ts';

@@ -1,7 +1,7 @@
-import { ANSWERED_DOUBT, type LoopCheckpoint, SHOWN_FAILURE } from '../../../core/restore/notes/loop.ts';
-import { findOutcome, type RunRecord } from '../../../core/restore/run-record.ts';
-import { byHand, DONE, type StepCheck } from '../../../core/restore/steps.ts';
-import { pause } from '../../../local/timers.ts';
+import { ANSWERED_DOUBT, type LoopCheckpoint, SHOWN_FAILURE } from '#core/restore/notes/loop.ts';
+import { findOutcome, type RunRecord } from '#core/restore/run-record.ts';
+import { byHand, DONE, type StepCheck } from '#core/restore/steps.ts';
+import { pause } from '#local/timers.ts';
 import type { Run, RunCondition, Step } from '../contracts/recovery.ts';
 import { ConditionFailed } from '../shared/run-errors.ts';
 import { assertLoginWorks } from '../shared/unread.ts';

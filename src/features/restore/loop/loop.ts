@@ -1,16 +1,16 @@
-import { toInstant } from '../../../core/names.ts';
-import { closeOpenStep, readCheckpoint } from '../../../core/restore/checkpoint.ts';
+import { toInstant } from '#core/names.ts';
+import { closeOpenStep, readCheckpoint } from '#core/restore/checkpoint.ts';
 import {
   COMMANDS_STATE,
   DONE_BY_HAND,
   DUE_AGAIN,
   type LoopCheckpoint,
   SHOWN_FAILURE,
-} from '../../../core/restore/notes/loop.ts';
-import type { Command } from '../../../core/restore/plan.ts';
-import { findOutcome, type RunRecord, type StepOutcome } from '../../../core/restore/run-record.ts';
-import type { ListedStep, StepCheck } from '../../../core/restore/steps.ts';
-import { byHand, notDone, toListedStep } from '../../../core/restore/steps.ts';
+} from '#core/restore/notes/loop.ts';
+import type { Command } from '#core/restore/plan.ts';
+import { findOutcome, type RunRecord, type StepOutcome } from '#core/restore/run-record.ts';
+import type { ListedStep, StepCheck } from '#core/restore/steps.ts';
+import { byHand, notDone, toListedStep } from '#core/restore/steps.ts';
 import { yieldIfDue } from '../../shared/system/invocation.ts';
 import type { Recovery, Run, RunCondition, Step } from '../contracts/recovery.ts';
 import type { Journal } from '../records/journal.ts';

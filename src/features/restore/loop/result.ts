@@ -1,7 +1,7 @@
-import type { LedgerholdError } from '../../../core/errors.ts';
-import type { Command } from '../../../core/restore/plan.ts';
-import type { StepOutcome } from '../../../core/restore/run-record.ts';
-import type { StepCheck } from '../../../core/restore/steps.ts';
+import type { LedgerholdError } from '#core/errors.ts';
+import type { Command } from '#core/restore/plan.ts';
+import type { StepOutcome } from '#core/restore/run-record.ts';
+import type { StepCheck } from '#core/restore/steps.ts';
 import type { Step } from '../contracts/recovery.ts';
 
 /** `earlier`: the record has the step already. */

@@ -1,9 +1,9 @@
-import { LedgerholdError } from '../../../core/errors.ts';
-import { SHOWN_FAILURE } from '../../../core/restore/notes/loop.ts';
-import { DEADLINE_MS, LAST_PROGRESS } from '../../../core/restore/notes/step-memory.ts';
-import type { StepCheck } from '../../../core/restore/steps.ts';
-import { cannotTell, notDone } from '../../../core/restore/steps.ts';
-import { pause } from '../../../local/timers.ts';
+import { LedgerholdError } from '#core/errors.ts';
+import { SHOWN_FAILURE } from '#core/restore/notes/loop.ts';
+import { DEADLINE_MS, LAST_PROGRESS } from '#core/restore/notes/step-memory.ts';
+import type { StepCheck } from '#core/restore/steps.ts';
+import { cannotTell, notDone } from '#core/restore/steps.ts';
+import { pause } from '#local/timers.ts';
 import { getStepMemory, yieldIfDue } from '../../shared/system/invocation.ts';
 import type { RunState, Step } from '../contracts/recovery.ts';
 import { digestText } from '../shared/confirmations.ts';

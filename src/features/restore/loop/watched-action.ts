@@ -1,5 +1,5 @@
-import { readOrElse } from '../../../core/errors.ts';
-import { pause } from '../../../local/timers.ts';
+import { readOrElse } from '#core/errors.ts';
+import { pause } from '#local/timers.ts';
 import type { Run, RunCondition } from '../contracts/recovery.ts';
 import { readCheck } from './wait.ts';
 

@@ -1,10 +1,10 @@
 import * as z from 'zod';
-import { createProtocolLookupWithNodeAgeLimit } from '../../../config/restore/restore-policy.ts';
-import { toInstant } from '../../../core/names.ts';
-import type { RestorePlan } from '../../../core/restore/plan.ts';
-import { RestoreEntry } from '../../../core/restore/restore-log.ts';
-import { formatStatement } from '../../../core/restore/takeover.ts';
-import { appendRestoreEntryForPlan } from '../../../vault/records/restores.ts';
+import { createProtocolLookupWithNodeAgeLimit } from '#config/restore/restore-policy.ts';
+import { toInstant } from '#core/names.ts';
+import type { RestorePlan } from '#core/restore/plan.ts';
+import { RestoreEntry } from '#core/restore/restore-log.ts';
+import { formatStatement } from '#core/restore/takeover.ts';
+import { appendRestoreEntryForPlan } from '#vault/records/restores.ts';
 import { openSigner, requireNamedOrOnlyNode } from '../../shared/config.ts';
 import type { BaseContext, Context } from '../../shared/context.ts';
 import { UsageError } from '../../shared/usage-error.ts';

@@ -1,5 +1,5 @@
-import { findArchive } from '../../../config/sets/archives.ts';
-import { LedgerholdError } from '../../../core/errors.ts';
+import { findArchive } from '#config/sets/archives.ts';
+import { LedgerholdError } from '#core/errors.ts';
 import type { Context } from '../../shared/context.ts';
 import { listRequestedNodes, type NodeChoice } from '../contracts/request.ts';
 

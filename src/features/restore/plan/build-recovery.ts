@@ -1,5 +1,5 @@
-import type { DeploymentSteps, RestorePlan } from '../../../core/restore/plan.ts';
-import { listDirections } from '../../../core/restore/steps.ts';
+import type { DeploymentSteps, RestorePlan } from '#core/restore/plan.ts';
+import { listDirections } from '#core/restore/steps.ts';
 import type { LoadedConfig } from '../../shared/config.ts';
 import type { Recovery, RunnablePlan, Step, StepSource } from '../contracts/recovery.ts';
 import { findSetNode } from '../deployment/node.ts';

@@ -2,13 +2,13 @@ import {
   chooseConsistentRestoreStates,
   type Decided,
   listUnreadPartsNeededForDecision,
-} from '../../../core/restore/choose-states.ts';
-import type { Part } from '../../../core/restore/fit.ts';
-import { listIdsSourcesFirst } from '../../../core/restore/network-plan.ts';
-import { explainNoSafeSet, type Verdict } from '../../../core/restore/objections.ts';
-import { mapConcurrent } from '../../../io/async/map-concurrent.ts';
-import { toColdError } from '../../../vault/access/cold.ts';
-import type { Backup } from '../../../vault/sets/catalogue.ts';
+} from '#core/restore/choose-states.ts';
+import type { Part } from '#core/restore/fit.ts';
+import { listIdsSourcesFirst } from '#core/restore/network-plan.ts';
+import { explainNoSafeSet, type Verdict } from '#core/restore/objections.ts';
+import { mapConcurrent } from '#io/async/map-concurrent.ts';
+import { toColdError } from '#vault/access/cold.ts';
+import type { Backup } from '#vault/sets/catalogue.ts';
 import { assertKnownSigner } from '../shared/errors.ts';
 import { type AssessedPart, addCandidateStatesFromSets, type RecoverySurvey } from '../survey/stored-sets.ts';
 import { PositionUnread } from '../survey/survey-parts.ts';

@@ -1,9 +1,9 @@
-import { listColdKeys } from '../../../core/restore/faults.ts';
-import type { Verdict } from '../../../core/restore/objections.ts';
-import type { ColdObject, Vault } from '../../../core/vault.ts';
-import { isColdFinding } from '../../../core/verify/cold.ts';
-import { findColdKeys, toColdError } from '../../../vault/access/cold.ts';
-import type { Backup } from '../../../vault/sets/catalogue.ts';
+import { listColdKeys } from '#core/restore/faults.ts';
+import type { Verdict } from '#core/restore/objections.ts';
+import type { ColdObject, Vault } from '#core/vault.ts';
+import { isColdFinding } from '#core/verify/cold.ts';
+import { findColdKeys, toColdError } from '#vault/access/cold.ts';
+import type { Backup } from '#vault/sets/catalogue.ts';
 import type { BaseContext } from '../../shared/context.ts';
 import type { ChosenSet } from './set-plan.ts';
 

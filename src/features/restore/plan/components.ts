@@ -1,8 +1,8 @@
-import type { Decision } from '../../../core/restore/choose-states.ts';
-import type { State } from '../../../core/restore/fit.ts';
-import type { AcceptableHazard } from '../../../core/restore/objections.ts';
-import { groupPointsByServer } from '../../../core/restore/points.ts';
-import type { LoggedServer } from '../../../core/restore/server-steps.ts';
+import type { Decision } from '#core/restore/choose-states.ts';
+import type { State } from '#core/restore/fit.ts';
+import type { AcceptableHazard } from '#core/restore/objections.ts';
+import { groupPointsByServer } from '#core/restore/points.ts';
+import type { LoggedServer } from '#core/restore/server-steps.ts';
 import type { ConfiguredPart } from '../survey/parts.ts';
 import type { RecoveryChoice } from './choose.ts';
 import type { PlanSurvey } from './set-plan.ts';

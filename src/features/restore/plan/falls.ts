@@ -1,14 +1,14 @@
-import { defineError, ignoreError } from '../../../core/errors.ts';
-import { formatIsoSeconds, formatSetId } from '../../../core/names.ts';
-import { type Loss } from '../../../core/restore/plan-notices.ts';
-import type { Point } from '../../../core/restore/points.ts';
-import type { LoggedServer } from '../../../core/restore/server-steps.ts';
-import { formatPositionDrop, type Rollback } from '../../../core/sets/rollback.ts';
-import { ColdObject, type Vault } from '../../../core/vault.ts';
-import { readManifestIfIntact } from '../../../vault/logs/manifests.ts';
-import type { Backup } from '../../../vault/sets/catalogue.ts';
-import { listFallsOfStates, type StateTimes } from '../../../vault/sets/falls.ts';
-import { readSetRecoveryPoint } from '../../../vault/sets/recovery-point.ts';
+import { defineError, ignoreError } from '#core/errors.ts';
+import { formatIsoSeconds, formatSetId } from '#core/names.ts';
+import { type Loss } from '#core/restore/plan-notices.ts';
+import type { Point } from '#core/restore/points.ts';
+import type { LoggedServer } from '#core/restore/server-steps.ts';
+import { formatPositionDrop, type Rollback } from '#core/sets/rollback.ts';
+import { ColdObject, type Vault } from '#core/vault.ts';
+import { readManifestIfIntact } from '#vault/logs/manifests.ts';
+import type { Backup } from '#vault/sets/catalogue.ts';
+import { listFallsOfStates, type StateTimes } from '#vault/sets/falls.ts';
+import { readSetRecoveryPoint } from '#vault/sets/recovery-point.ts';
 import type { RestorePlanRequest } from '../contracts/request.ts';
 import type { ConfiguredPart } from '../survey/parts.ts';
 

@@ -1,11 +1,11 @@
 import * as z from 'zod';
-import { Instant, Sha256 } from '../../../core/names.ts';
-import { ChainRestorePlan } from '../../../core/restore/chain-plan.ts';
-import { NetworkPlan } from '../../../core/restore/network-plan.ts';
-import { Notice } from '../../../core/restore/notices.ts';
-import { RestorePlan } from '../../../core/restore/plan.ts';
-import { ListedStep } from '../../../core/restore/steps.ts';
-import { OutsideMembers } from '../../../core/sets/outside-members.ts';
+import { Instant, Sha256 } from '#core/names.ts';
+import { ChainRestorePlan } from '#core/restore/chain-plan.ts';
+import { NetworkPlan } from '#core/restore/network-plan.ts';
+import { Notice } from '#core/restore/notices.ts';
+import { RestorePlan } from '#core/restore/plan.ts';
+import { ListedStep } from '#core/restore/steps.ts';
+import { OutsideMembers } from '#core/sets/outside-members.ts';
 import type { Json } from '../../shared/json.ts';
 import type { ChainPlanResult } from '../ledgers/chain/plan.ts';
 import type { NodePlanResult } from './node/plan.ts';

@@ -1,8 +1,8 @@
-import { explainTooOld } from '../../../core/restore/faults.ts';
-import { addNotices, findComponentRestorePoint, type RestorePlan } from '../../../core/restore/plan.ts';
-import { findEarliestRestorePoint, OutsideLog } from '../../../core/restore/points.ts';
-import { describeChanges } from '../../../core/rotation/inventory.ts';
-import { findNewestManifest } from '../../../vault/sets/newest.ts';
+import { explainTooOld } from '#core/restore/faults.ts';
+import { addNotices, findComponentRestorePoint, type RestorePlan } from '#core/restore/plan.ts';
+import { findEarliestRestorePoint, OutsideLog } from '#core/restore/points.ts';
+import { describeChanges } from '#core/rotation/inventory.ts';
+import { findNewestManifest } from '#vault/sets/newest.ts';
 import type { Planning } from '../contracts/kind.ts';
 import type { RestorePlanRequest } from '../contracts/request.ts';
 import { type ChangedPart, findChangesSinceBackup } from '../survey/changes.ts';

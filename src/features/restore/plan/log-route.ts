@@ -1,10 +1,10 @@
-import { ignoreError, LedgerholdError } from '../../../core/errors.ts';
-import { formatIsoSeconds } from '../../../core/names.ts';
-import { listReaderSourcePairs } from '../../../core/restore/network-plan.ts';
-import { NoSafeSet } from '../../../core/restore/objections.ts';
-import { LogMissing, ServersCrossed } from '../../../core/restore/points.ts';
-import { getStateTime } from '../../../core/sets/ledger-time.ts';
-import { withReadCache } from '../../../vault/verify/read-cache.ts';
+import { ignoreError, LedgerholdError } from '#core/errors.ts';
+import { formatIsoSeconds } from '#core/names.ts';
+import { listReaderSourcePairs } from '#core/restore/network-plan.ts';
+import { NoSafeSet } from '#core/restore/objections.ts';
+import { LogMissing, ServersCrossed } from '#core/restore/points.ts';
+import { getStateTime } from '#core/sets/ledger-time.ts';
+import { withReadCache } from '#vault/verify/read-cache.ts';
 import { readNodeBackupStatus } from '../../backup/node-status.ts';
 import { type Context, findConfiguredContext, type VaultContext } from '../../shared/context.ts';
 import type { RestorePlanRequest } from '../contracts/request.ts';

@@ -1,9 +1,9 @@
-import { addTransitiveReaders } from '../../../core/restore/network-plan.ts';
-import type { Candidate, Verdict } from '../../../core/restore/objections.ts';
-import type { RestorePlan } from '../../../core/restore/plan.ts';
-import { expandLostComponents } from '../../../core/restore/points.ts';
-import { getTargetForm, listPlacedComponents } from '../../../core/restore/targets.ts';
-import { mapConcurrent } from '../../../io/async/map-concurrent.ts';
+import { addTransitiveReaders } from '#core/restore/network-plan.ts';
+import type { Candidate, Verdict } from '#core/restore/objections.ts';
+import type { RestorePlan } from '#core/restore/plan.ts';
+import { expandLostComponents } from '#core/restore/points.ts';
+import { getTargetForm, listPlacedComponents } from '#core/restore/targets.ts';
+import { mapConcurrent } from '#io/async/map-concurrent.ts';
 import type { Context } from '../../shared/context.ts';
 import { openDatabase } from '../../shared/databases/database-readers.ts';
 import type { PreparedNode } from '../../shared/nodes.ts';

@@ -1,6 +1,6 @@
-import { isSameVault } from '../../../core/vault.ts';
-import { resolveTrustedKeys } from '../../../vault/logs/trust.ts';
-import { findNewestManifest } from '../../../vault/sets/newest.ts';
+import { isSameVault } from '#core/vault.ts';
+import { resolveTrustedKeys } from '#vault/logs/trust.ts';
+import { findNewestManifest } from '#vault/sets/newest.ts';
 import { type Context, createVaultContext } from '../../shared/context.ts';
 import { openVault } from '../../shared/vaults.ts';
 import type { RestorePlanRequest } from '../contracts/request.ts';

@@ -1,5 +1,5 @@
-import type { LoggedServer } from '../../../core/restore/server-steps.ts';
-import { mapConcurrent } from '../../../io/async/map-concurrent.ts';
+import type { LoggedServer } from '#core/restore/server-steps.ts';
+import { mapConcurrent } from '#io/async/map-concurrent.ts';
 import type { VaultContext } from '../../shared/context.ts';
 import type { RestorePlanRequest } from '../contracts/request.ts';
 import { readUnlessVaultLost } from '../shared/unread.ts';

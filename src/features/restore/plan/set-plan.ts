@@ -1,13 +1,8 @@
 import { randomUUID } from 'node:crypto';
-import { type ComponentName, type Instant, toInstant } from '../../../core/names.ts';
-import type { Notice } from '../../../core/restore/notices.ts';
-import { getAgeLimitDeadline, type Verdict } from '../../../core/restore/objections.ts';
-import {
-  isCoveredByPeers,
-  LOCAL_CHANGES_LOSS,
-  PEER_HELP_NOTES,
-  type PeerHelp,
-} from '../../../core/restore/peer-help.ts';
+import { type ComponentName, type Instant, toInstant } from '#core/names.ts';
+import type { Notice } from '#core/restore/notices.ts';
+import { getAgeLimitDeadline, type Verdict } from '#core/restore/objections.ts';
+import { isCoveredByPeers, LOCAL_CHANGES_LOSS, PEER_HELP_NOTES, type PeerHelp } from '#core/restore/peer-help.ts';
 import {
   addNotices,
   buildRestorePlan,
@@ -15,17 +10,17 @@ import {
   type PlanInput,
   type RestorePlan,
   replaceLosses,
-} from '../../../core/restore/plan.ts';
-import { type ComponentNotice, type PlanNotice, toLosses, toNotices } from '../../../core/restore/plan-notices.ts';
-import { findEarliestRestorePoint, type Point, toPointInTimePlan } from '../../../core/restore/points.ts';
-import { listRdsTargets } from '../../../core/restore/rds.ts';
-import { type ListedStep, toListedStep } from '../../../core/restore/steps.ts';
-import type { CurrentNames } from '../../../core/restore/targets.ts';
-import { sha256 } from '../../../io/crypto/digest.ts';
-import type { SynchronizerPart } from '../../../protocols/canton/orderer/outlook.ts';
-import { getProtocol } from '../../../protocols/registry.ts';
-import type { Backup } from '../../../vault/sets/catalogue.ts';
-import { toVerifiedSet, type VerifiedSet } from '../../../vault/verify/verified-set.ts';
+} from '#core/restore/plan.ts';
+import { type ComponentNotice, type PlanNotice, toLosses, toNotices } from '#core/restore/plan-notices.ts';
+import { findEarliestRestorePoint, type Point, toPointInTimePlan } from '#core/restore/points.ts';
+import { listRdsTargets } from '#core/restore/rds.ts';
+import { type ListedStep, toListedStep } from '#core/restore/steps.ts';
+import type { CurrentNames } from '#core/restore/targets.ts';
+import { sha256 } from '#io/crypto/digest.ts';
+import type { SynchronizerPart } from '#protocols/canton/orderer/outlook.ts';
+import { getProtocol } from '#protocols/registry.ts';
+import type { Backup } from '#vault/sets/catalogue.ts';
+import { toVerifiedSet, type VerifiedSet } from '#vault/verify/verified-set.ts';
 import { requireNamedOrOnlyNode } from '../../shared/config.ts';
 import type { Context, VaultContext } from '../../shared/context.ts';
 import type { PlannedPart, Planning } from '../contracts/kind.ts';

@@ -1,22 +1,22 @@
-import type { Decision } from '../../../core/restore/choose-states.ts';
-import type { Point } from '../../../core/restore/points.ts';
-import { findNewestEventTime } from '../../../core/restore/survivors.ts';
-import { getReadingIfKnown, type KnownReading } from '../../../core/sets/positions.ts';
-import { formatSeconds } from '../../../core/time/format-seconds.ts';
-import { mapConcurrent } from '../../../io/async/map-concurrent.ts';
-import { describeForkRisk, describeRestartProblem } from '../../../protocols/canton/orderer/advice.ts';
+import type { Decision } from '#core/restore/choose-states.ts';
+import type { Point } from '#core/restore/points.ts';
+import { findNewestEventTime } from '#core/restore/survivors.ts';
+import { getReadingIfKnown, type KnownReading } from '#core/sets/positions.ts';
+import { formatSeconds } from '#core/time/format-seconds.ts';
+import { mapConcurrent } from '#io/async/map-concurrent.ts';
+import { describeForkRisk, describeRestartProblem } from '#protocols/canton/orderer/advice.ts';
 import {
   findForkRisks,
   findRestartProblems,
   hasPeersByDefault,
   type RestartProblem,
   type SynchronizerPart,
-} from '../../../protocols/canton/orderer/outlook.ts';
-import { ORDERER, SEQUENCER } from '../../../protocols/canton/orderer/pairs.ts';
-import { getProtocol } from '../../../protocols/registry.ts';
-import { listRestartProblems } from '../../../vault/checks/restart.ts';
-import { listStoredParts } from '../../../vault/checks/stored-parts.ts';
-import type { Backup } from '../../../vault/sets/catalogue.ts';
+} from '#protocols/canton/orderer/outlook.ts';
+import { ORDERER, SEQUENCER } from '#protocols/canton/orderer/pairs.ts';
+import { getProtocol } from '#protocols/registry.ts';
+import { listRestartProblems } from '#vault/checks/restart.ts';
+import { listStoredParts } from '#vault/checks/stored-parts.ts';
+import type { Backup } from '#vault/sets/catalogue.ts';
 import type { Context } from '../../shared/context.ts';
 import { findSetNode } from '../deployment/node.ts';
 import { findLog } from '../kinds/kinds.ts';

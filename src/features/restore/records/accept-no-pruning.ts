@@ -1,7 +1,7 @@
 import * as z from 'zod';
-import { isSetNode } from '../../../config/order.ts';
-import { listParticipants } from '../../../protocols/canton/ingestion.ts';
-import { acceptSuspension, openSuspensions } from '../../../vault/sets/suspensions.ts';
+import { isSetNode } from '#config/order.ts';
+import { listParticipants } from '#protocols/canton/ingestion.ts';
+import { acceptSuspension, openSuspensions } from '#vault/sets/suspensions.ts';
 import { requireNamedOrOnlyNode } from '../../shared/config.ts';
 import type { Context } from '../../shared/context.ts';
 import type { Json } from '../../shared/json.ts';

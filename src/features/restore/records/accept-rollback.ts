@@ -1,9 +1,9 @@
 import * as z from 'zod';
-import { isSetNode } from '../../../config/order.ts';
-import { formatSetId } from '../../../core/names.ts';
-import { PositionDrop } from '../../../core/sets/rollback.ts';
-import { findNewestSetSeq, readManifestIfIntact, type StoredManifest } from '../../../vault/logs/manifests.ts';
-import { acceptOpenRollbacks, acceptReplacements } from '../../../vault/sets/rollbacks.ts';
+import { isSetNode } from '#config/order.ts';
+import { formatSetId } from '#core/names.ts';
+import { PositionDrop } from '#core/sets/rollback.ts';
+import { findNewestSetSeq, readManifestIfIntact, type StoredManifest } from '#vault/logs/manifests.ts';
+import { acceptOpenRollbacks, acceptReplacements } from '#vault/sets/rollbacks.ts';
 import { listSnapshotSources, type SnapshotSource } from '../../backup/snapshot-sources.ts';
 import { requireNamedOrOnlyNode } from '../../shared/config.ts';
 import type { Context } from '../../shared/context.ts';

@@ -1,8 +1,8 @@
-import { awaitsTakeOver } from '../../../config/aws/second-account.ts';
-import { WHOLE_NODE } from '../../../core/restore/backup-guard.ts';
-import { findNewestSetSeq } from '../../../vault/logs/manifests.ts';
-import { addAdoptionMark, findAdoptionPause, readAdoptionMarks } from '../../../vault/sets/adoptions.ts';
-import { readRestoreLog } from '../../../vault/sets/backup-guard.ts';
+import { awaitsTakeOver } from '#config/aws/second-account.ts';
+import { WHOLE_NODE } from '#core/restore/backup-guard.ts';
+import { findNewestSetSeq } from '#vault/logs/manifests.ts';
+import { addAdoptionMark, findAdoptionPause, readAdoptionMarks } from '#vault/sets/adoptions.ts';
+import { readRestoreLog } from '#vault/sets/backup-guard.ts';
 import { type GuardContext, warnOnFailure } from './entries.ts';
 
 type Parts = readonly { readonly component: string }[];

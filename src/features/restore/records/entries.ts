@@ -1,9 +1,9 @@
-import { findArchive, findArchiveSource } from '../../../config/sets/archives.ts';
-import { LedgerholdError } from '../../../core/errors.ts';
-import { NetworkName, toInstant } from '../../../core/names.ts';
-import type { RestoreEntry } from '../../../core/restore/restore-log.ts';
-import type { Vault } from '../../../core/vault.ts';
-import { appendRestoreEntry } from '../../../vault/records/restores.ts';
+import { findArchive, findArchiveSource } from '#config/sets/archives.ts';
+import { LedgerholdError } from '#core/errors.ts';
+import { NetworkName, toInstant } from '#core/names.ts';
+import type { RestoreEntry } from '#core/restore/restore-log.ts';
+import type { Vault } from '#core/vault.ts';
+import { appendRestoreEntry } from '#vault/records/restores.ts';
 import { openSigner } from '../../shared/config.ts';
 import type { Context } from '../../shared/context.ts';
 

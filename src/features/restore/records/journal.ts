@@ -1,23 +1,23 @@
-import { getChainCompanionNode } from '../../../config/chain/payloads.ts';
-import { isChainNode } from '../../../config/order.ts';
-import { ExecutionAborted } from '../../../core/aws/executions.ts';
-import { toCanonicalBytes } from '../../../core/canonical.ts';
-import { LedgerholdError } from '../../../core/errors.ts';
-import { NetworkName, toInstant } from '../../../core/names.ts';
-import { LOOP_CHECKPOINT } from '../../../core/restore/notes/loop.ts';
-import { openNotes } from '../../../core/restore/notes/notes.ts';
-import { RestoreEntry } from '../../../core/restore/restore-log.ts';
-import type { RunRecord } from '../../../core/restore/run-record.ts';
-import type { Vault } from '../../../core/vault.ts';
-import { mapConcurrent } from '../../../io/async/map-concurrent.ts';
-import { memoizeSuccesses } from '../../../io/async/memoize.ts';
-import { createLeaseHolderId } from '../../../local/holder.ts';
-import { StateUnreadable } from '../../../local/state/state-folder.ts';
-import { getRestoreKey } from '../../../vault/layout/layout.ts';
-import { readIfIntact } from '../../../vault/logs/documents.ts';
-import { isSignedByTrustedKey, resolveTrustedKeys } from '../../../vault/logs/trust.ts';
-import { appendRestoreEntry } from '../../../vault/records/restores.ts';
-import { readRestoreLog } from '../../../vault/sets/backup-guard.ts';
+import { getChainCompanionNode } from '#config/chain/payloads.ts';
+import { isChainNode } from '#config/order.ts';
+import { ExecutionAborted } from '#core/aws/executions.ts';
+import { toCanonicalBytes } from '#core/canonical.ts';
+import { LedgerholdError } from '#core/errors.ts';
+import { NetworkName, toInstant } from '#core/names.ts';
+import { LOOP_CHECKPOINT } from '#core/restore/notes/loop.ts';
+import { openNotes } from '#core/restore/notes/notes.ts';
+import { RestoreEntry } from '#core/restore/restore-log.ts';
+import type { RunRecord } from '#core/restore/run-record.ts';
+import type { Vault } from '#core/vault.ts';
+import { mapConcurrent } from '#io/async/map-concurrent.ts';
+import { memoizeSuccesses } from '#io/async/memoize.ts';
+import { createLeaseHolderId } from '#local/holder.ts';
+import { StateUnreadable } from '#local/state/state-folder.ts';
+import { getRestoreKey } from '#vault/layout/layout.ts';
+import { readIfIntact } from '#vault/logs/documents.ts';
+import { isSignedByTrustedKey, resolveTrustedKeys } from '#vault/logs/trust.ts';
+import { appendRestoreEntry } from '#vault/records/restores.ts';
+import { readRestoreLog } from '#vault/sets/backup-guard.ts';
 import { openSigner } from '../../shared/config.ts';
 import type { Context } from '../../shared/context.ts';
 import { createStateStore, findConfigStateFolders } from '../../shared/state.ts';
@@ -148,7 +148,7 @@ export function openJournal(ctx: Context, { node, plan, run }: Pick<RunEntry, 'n
 /** False also if Step Functions does not know the execution: it has only just started, or ended over 90 days ago. */
 export async function isExecutionRunning(arn: string): Promise<boolean> {
   const [, , , region = '', account = '', , machine = ''] = arn.split(':');
-  const { createDeploymentExecutionsClient } = await import('../../../aws/deployment/executions.ts');
+  const { createDeploymentExecutionsClient } = await import('#aws/deployment/executions.ts');
   const execution = await createDeploymentExecutionsClient({ account, region }, machine).describe(arn);
   return execution?.status === 'running';
 }

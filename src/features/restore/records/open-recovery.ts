@@ -1,7 +1,7 @@
-import { isExecutionArn } from '../../../core/aws/executions.ts';
-import { findOutcome, PAUSE_STEP } from '../../../core/restore/run-record.ts';
-import { isHolderProcessCertainlyDead, isHolderVisible } from '../../../local/holder.ts';
-import { findNewestManifest } from '../../../vault/sets/newest.ts';
+import { isExecutionArn } from '#core/aws/executions.ts';
+import { findOutcome, PAUSE_STEP } from '#core/restore/run-record.ts';
+import { isHolderProcessCertainlyDead, isHolderVisible } from '#local/holder.ts';
+import { findNewestManifest } from '#vault/sets/newest.ts';
 import type { Context } from '../../shared/context.ts';
 import { RecoveryRunning } from '../shared/run-errors.ts';
 import { readOrWarn } from '../shared/unread.ts';

@@ -1,16 +1,12 @@
-import { formatSetId, NodeName, toInstant } from '../../../core/names.ts';
-import type { FailoverPlan } from '../../../core/replication/failover-plan.ts';
-import type { NetworkPlan } from '../../../core/restore/network-plan.ts';
-import type { RestorePlan } from '../../../core/restore/plan.ts';
-import type { RestoreEntry } from '../../../core/restore/restore-log.ts';
-import type { Vault } from '../../../core/vault.ts';
-import { findNewestSetSeq, readManifest } from '../../../vault/logs/manifests.ts';
-import {
-  appendRestoreEntryForPlan,
-  computePlanDigest,
-  readRestoresNewestFirst,
-} from '../../../vault/records/restores.ts';
-import { readRestoreLog } from '../../../vault/sets/backup-guard.ts';
+import { formatSetId, NodeName, toInstant } from '#core/names.ts';
+import type { FailoverPlan } from '#core/replication/failover-plan.ts';
+import type { NetworkPlan } from '#core/restore/network-plan.ts';
+import type { RestorePlan } from '#core/restore/plan.ts';
+import type { RestoreEntry } from '#core/restore/restore-log.ts';
+import type { Vault } from '#core/vault.ts';
+import { findNewestSetSeq, readManifest } from '#vault/logs/manifests.ts';
+import { appendRestoreEntryForPlan, computePlanDigest, readRestoresNewestFirst } from '#vault/records/restores.ts';
+import { readRestoreLog } from '#vault/sets/backup-guard.ts';
 import { openSigner } from '../../shared/config.ts';
 import type { Context } from '../../shared/context.ts';
 import { openWritableVault } from '../../shared/vaults.ts';

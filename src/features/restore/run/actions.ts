@@ -1,9 +1,9 @@
-import { isCalledCommand } from '../../../core/restore/deployments.ts';
-import { PROVEN_BACKUP } from '../../../core/restore/notes/databases.ts';
-import type { RunNotes } from '../../../core/restore/notes/notes.ts';
-import type { RestorePlan } from '../../../core/restore/plan.ts';
-import { getTargetForm } from '../../../core/restore/targets.ts';
-import { runDetached } from '../../../io/process/command.ts';
+import { isCalledCommand } from '#core/restore/deployments.ts';
+import { PROVEN_BACKUP } from '#core/restore/notes/databases.ts';
+import type { RunNotes } from '#core/restore/notes/notes.ts';
+import type { RestorePlan } from '#core/restore/plan.ts';
+import { getTargetForm } from '#core/restore/targets.ts';
+import { runDetached } from '#io/process/command.ts';
 import type { Context } from '../../shared/context.ts';
 import { applyRestore } from '../apply/apply.ts';
 import { prepareSetJob } from '../apply/set-job.ts';

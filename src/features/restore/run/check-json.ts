@@ -1,8 +1,8 @@
 import * as z from 'zod';
-import { NetworkPlan } from '../../../core/restore/network-plan.ts';
-import { CheckedStep } from '../../../core/restore/steps.ts';
-import { CounterpartyCounts } from '../../../core/sets/commitments.ts';
-import { OutsideMembers } from '../../../core/sets/outside-members.ts';
+import { NetworkPlan } from '#core/restore/network-plan.ts';
+import { CheckedStep } from '#core/restore/steps.ts';
+import { CounterpartyCounts } from '#core/sets/commitments.ts';
+import { OutsideMembers } from '#core/sets/outside-members.ts';
 import type { Json } from '../../shared/json.ts';
 import type { RestoreCheckResult } from '../steps/check-restore.ts';
 import { OrdererProblem } from '../survey/orderers.ts';

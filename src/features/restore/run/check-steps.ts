@@ -1,6 +1,6 @@
-import { readOrElse, tryRead } from '../../../core/errors.ts';
-import { openNotes } from '../../../core/restore/notes/notes.ts';
-import { type CheckedStep, cannotTell, DONE } from '../../../core/restore/steps.ts';
+import { readOrElse, tryRead } from '#core/errors.ts';
+import { openNotes } from '#core/restore/notes/notes.ts';
+import { type CheckedStep, cannotTell, DONE } from '#core/restore/steps.ts';
 import { findConfiguredContext, type VaultContext } from '../../shared/context.ts';
 import { createDatabaseAccess } from '../../shared/logins/database-access.ts';
 import { checkStep } from '../loop/wait.ts';

@@ -1,10 +1,10 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import { tryParseJson } from '../../../core/parsing/json.ts';
-import { groupCorrections } from '../../../core/restore/corrections.ts';
-import { openNotes } from '../../../core/restore/notes/notes.ts';
-import { REQUESTED_CHOICE } from '../../../core/restore/notes/run.ts';
-import { quoteShellPath } from '../../../core/text/shell-quote.ts';
+import { tryParseJson } from '#core/parsing/json.ts';
+import { groupCorrections } from '#core/restore/corrections.ts';
+import { openNotes } from '#core/restore/notes/notes.ts';
+import { REQUESTED_CHOICE } from '#core/restore/notes/run.ts';
+import { quoteShellPath } from '#core/text/shell-quote.ts';
 import type { Context } from '../../shared/context.ts';
 import { refuseOptions, UsageError } from '../../shared/usage-error.ts';
 import { assertChoiceMatchesPlan } from '../apply/apply.ts';

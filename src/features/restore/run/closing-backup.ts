@@ -1,6 +1,6 @@
-import { defineError, LedgerholdError } from '../../../core/errors.ts';
-import { toSlot } from '../../../core/time/schedule.ts';
-import { pause } from '../../../local/timers.ts';
+import { defineError, LedgerholdError } from '#core/errors.ts';
+import { toSlot } from '#core/time/schedule.ts';
+import { pause } from '#local/timers.ts';
 import { backUpNode } from '../../backup/back-up-node.ts';
 import type { Context } from '../../shared/context.ts';
 import { getWaitStart } from '../../shared/system/invocation.ts';

@@ -1,5 +1,5 @@
-import { findOutcome, type RunRecord } from '../../../core/restore/run-record.ts';
-import { type CheckedStep, DONE, type StepCheck } from '../../../core/restore/steps.ts';
+import { findOutcome, type RunRecord } from '#core/restore/run-record.ts';
+import { type CheckedStep, DONE, type StepCheck } from '#core/restore/steps.ts';
 import type { Recovery, Run, RunCondition } from '../contracts/recovery.ts';
 import { countPassedSteps } from '../loop/loop.ts';
 import { checkStep, readCheck } from '../loop/wait.ts';

@@ -1,10 +1,10 @@
-import { getIntervalSeconds } from '../../../config/sets/every.ts';
-import { readOrElse, tryRead } from '../../../core/errors.ts';
-import { quoteShellArg } from '../../../core/text/shell-quote.ts';
-import { formatSeconds } from '../../../core/time/format-seconds.ts';
-import { ColdObject, VaultUnavailable } from '../../../core/vault.ts';
-import { takeEssentials, takeRestoreRecords } from '../../../vault/catch-up/log-tails.ts';
-import { assertVaultNetwork } from '../../../vault/logs/format.ts';
+import { getIntervalSeconds } from '#config/sets/every.ts';
+import { readOrElse, tryRead } from '#core/errors.ts';
+import { quoteShellArg } from '#core/text/shell-quote.ts';
+import { formatSeconds } from '#core/time/format-seconds.ts';
+import { ColdObject, VaultUnavailable } from '#core/vault.ts';
+import { takeEssentials, takeRestoreRecords } from '#vault/catch-up/log-tails.ts';
+import { assertVaultNetwork } from '#vault/logs/format.ts';
 import type { Context } from '../../shared/context.ts';
 import { runAsTransfer } from '../../shared/transfer/outages.ts';
 import { openVaultToFill } from '../../shared/vaults.ts';

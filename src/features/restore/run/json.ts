@@ -1,9 +1,9 @@
 import * as z from 'zod';
-import { RecoveryOutcome } from '../../../core/restore/notes/run.ts';
-import { Notice, WalletBinding } from '../../../core/restore/notices.ts';
-import { readRecoveryOutcome } from '../../../core/restore/outcome.ts';
-import { findOutcome, StepOutcome } from '../../../core/restore/run-record.ts';
-import { CheckedStep, ListedStep, toListedStep } from '../../../core/restore/steps.ts';
+import { RecoveryOutcome } from '#core/restore/notes/run.ts';
+import { Notice, WalletBinding } from '#core/restore/notices.ts';
+import { readRecoveryOutcome } from '#core/restore/outcome.ts';
+import { findOutcome, StepOutcome } from '#core/restore/run-record.ts';
+import { CheckedStep, ListedStep, toListedStep } from '#core/restore/steps.ts';
 import type { Json } from '../../shared/json.ts';
 import { ApplyJson, toApplyJson } from '../apply/json.ts';
 import type { RunResult } from './run.ts';

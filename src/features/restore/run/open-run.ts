@@ -1,8 +1,8 @@
-import { type NodeName, type Sha256, toInstant } from '../../../core/names.ts';
-import { groupCorrections, mergeChoices } from '../../../core/restore/corrections.ts';
-import { openNotes } from '../../../core/restore/notes/notes.ts';
-import { REQUESTED_CHOICE, TOLERANCE_SECONDS, UNDONE_PLAN } from '../../../core/restore/notes/run.ts';
-import type { RecoveryOptions, RunRecord } from '../../../core/restore/run-record.ts';
+import { type NodeName, type Sha256, toInstant } from '#core/names.ts';
+import { groupCorrections, mergeChoices } from '#core/restore/corrections.ts';
+import { openNotes } from '#core/restore/notes/notes.ts';
+import { REQUESTED_CHOICE, TOLERANCE_SECONDS, UNDONE_PLAN } from '#core/restore/notes/run.ts';
+import type { RecoveryOptions, RunRecord } from '#core/restore/run-record.ts';
 import { requireNamedOrOnlyNode } from '../../shared/config.ts';
 import type { Context } from '../../shared/context.ts';
 import { UsageError } from '../../shared/usage-error.ts';

@@ -1,7 +1,7 @@
 import pLimit from 'p-limit';
-import { openNotes } from '../../../core/restore/notes/notes.ts';
-import { ALL_STEPS } from '../../../core/restore/notes/run.ts';
-import { noteOpenStep } from '../../../core/restore/open-step.ts';
+import { openNotes } from '#core/restore/notes/notes.ts';
+import { ALL_STEPS } from '#core/restore/notes/run.ts';
+import { noteOpenStep } from '#core/restore/open-step.ts';
 import { Yielded } from '../../shared/system/invocation.ts';
 import type { RunState, Step } from '../contracts/recovery.ts';
 import { runSteps, type StepEvent } from '../loop/loop.ts';

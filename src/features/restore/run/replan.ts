@@ -3,21 +3,21 @@ import { existsSync } from 'node:fs';
 import { rename } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
-import { closeOpenStep } from '../../../core/restore/checkpoint.ts';
-import { listPartsOfAnyPlan } from '../../../core/restore/database-plan.ts';
+import { closeOpenStep } from '#core/restore/checkpoint.ts';
+import { listPartsOfAnyPlan } from '#core/restore/database-plan.ts';
 import {
   CONFIRMED_AS_CONVERTED,
   POINTS_CHOSEN,
   POINTS_REVIEWED,
   RENAMING,
   UNUSED_COPY,
-} from '../../../core/restore/notes/databases.ts';
-import { openNotes, type RunNotes } from '../../../core/restore/notes/notes.ts';
-import type { RestorePlan } from '../../../core/restore/plan.ts';
-import { PointChoice } from '../../../core/restore/point-choice.ts';
-import { listRdsTargets } from '../../../core/restore/rds.ts';
-import type { RecoveryOptions } from '../../../core/restore/run-record.ts';
-import { mapConcurrent } from '../../../io/async/map-concurrent.ts';
+} from '#core/restore/notes/databases.ts';
+import { openNotes, type RunNotes } from '#core/restore/notes/notes.ts';
+import type { RestorePlan } from '#core/restore/plan.ts';
+import { PointChoice } from '#core/restore/point-choice.ts';
+import { listRdsTargets } from '#core/restore/rds.ts';
+import type { RecoveryOptions } from '#core/restore/run-record.ts';
+import { mapConcurrent } from '#io/async/map-concurrent.ts';
 import type { Context } from '../../shared/context.ts';
 import { findInRds, toRdsComponent } from '../../shared/databases/rds-database.ts';
 import { openPlanVault } from '../../shared/vaults.ts';

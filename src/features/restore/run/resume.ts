@@ -1,12 +1,8 @@
 import * as z from 'zod';
-import {
-  findImpliedMoveReplacingAddress,
-  findMoveReplacingAddress,
-  type Move,
-} from '../../../core/restore/backup-guard.ts';
-import { sha256 } from '../../../io/crypto/digest.ts';
-import { ADOPTION_PLAN } from '../../../vault/sets/adoptions.ts';
-import { buildBackupGuardFromRestoreLog } from '../../../vault/sets/backup-guard.ts';
+import { findImpliedMoveReplacingAddress, findMoveReplacingAddress, type Move } from '#core/restore/backup-guard.ts';
+import { sha256 } from '#io/crypto/digest.ts';
+import { ADOPTION_PLAN } from '#vault/sets/adoptions.ts';
+import { buildBackupGuardFromRestoreLog } from '#vault/sets/backup-guard.ts';
 import { listAllSourceAddresses } from '../../backup/source-addresses.ts';
 import { requireNamedOrOnlyNode } from '../../shared/config.ts';
 import type { Context } from '../../shared/context.ts';

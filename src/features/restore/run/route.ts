@@ -1,6 +1,6 @@
 import { randomUUID } from 'node:crypto';
 import { join } from 'node:path';
-import { defineError } from '../../../core/errors.ts';
+import { defineError } from '#core/errors.ts';
 import type { Context } from '../../shared/context.ts';
 import type { RestorePlanRequest } from '../contracts/request.ts';
 import { findLog } from '../kinds/kinds.ts';

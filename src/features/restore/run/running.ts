@@ -1,5 +1,5 @@
-import { readOrElse } from '../../../core/errors.ts';
-import { createNotes } from '../../../core/restore/notes/notes.ts';
+import { readOrElse } from '#core/errors.ts';
+import { createNotes } from '#core/restore/notes/notes.ts';
 import type { Context } from '../../shared/context.ts';
 import type { Recovery } from '../contracts/recovery.ts';
 import { checkDeploymentUp } from '../deployment/control.ts';

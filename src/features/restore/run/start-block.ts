@@ -1,10 +1,10 @@
 import { stringify } from 'yaml';
 import * as z from 'zod';
-import { omitArchives } from '../../../config/sets/archives.ts';
-import { type ClusterWorkloads, formatBlockCommand, toWorkloadScope } from '../../../core/restore/deployments.ts';
-import { type BlockSubject, buildBlockManifest, getRecoveryGroup } from '../../../core/restore/start-block.ts';
-import { isClusterFailure, ReleasedWorkload } from '../../../core/restore/workloads.ts';
-import { DeploymentName, NamespaceName } from '../../../protocols/schema/deployment-schema.ts';
+import { omitArchives } from '#config/sets/archives.ts';
+import { type ClusterWorkloads, formatBlockCommand, toWorkloadScope } from '#core/restore/deployments.ts';
+import { type BlockSubject, buildBlockManifest, getRecoveryGroup } from '#core/restore/start-block.ts';
+import { isClusterFailure, ReleasedWorkload } from '#core/restore/workloads.ts';
+import { DeploymentName, NamespaceName } from '#protocols/schema/deployment-schema.ts';
 import { type LoadedConfig, requireNamedOrOnlyNode } from '../../shared/config.ts';
 import type { Context } from '../../shared/context.ts';
 import { UsageError } from '../../shared/usage-error.ts';

@@ -1,11 +1,11 @@
-import { countPeople, getPersonName } from '../../../core/aws/caller.ts';
-import { isExecutionArn } from '../../../core/aws/executions.ts';
-import { defineError } from '../../../core/errors.ts';
-import type { Clock } from '../../../core/ports.ts';
-import type { RestorePlan } from '../../../core/restore/plan.ts';
-import { resolveTrustedKeys } from '../../../vault/logs/trust.ts';
-import { listUsersWithValidApproval } from '../../../vault/records/restores.ts';
-import type { VerifySetOptions } from '../../../vault/verify/verified-set.ts';
+import { countPeople, getPersonName } from '#core/aws/caller.ts';
+import { isExecutionArn } from '#core/aws/executions.ts';
+import { defineError } from '#core/errors.ts';
+import type { Clock } from '#core/ports.ts';
+import type { RestorePlan } from '#core/restore/plan.ts';
+import { resolveTrustedKeys } from '#vault/logs/trust.ts';
+import { listUsersWithValidApproval } from '#vault/records/restores.ts';
+import type { VerifySetOptions } from '#vault/verify/verified-set.ts';
 
 /** The config requires more people to approve a restore. */
 export const ApprovalMissing = defineError(

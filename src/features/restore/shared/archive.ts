@@ -1,7 +1,7 @@
-import type { AnyNode } from '../../../config/nodes.ts';
-import { findArchiveSource } from '../../../config/sets/archives.ts';
-import { defineError } from '../../../core/errors.ts';
-import type { PostgresSource } from '../../../io/postgres/connection.ts';
+import type { AnyNode } from '#config/nodes.ts';
+import { findArchiveSource } from '#config/sets/archives.ts';
+import { defineError } from '#core/errors.ts';
+import type { PostgresSource } from '#io/postgres/connection.ts';
 import type { LoadedConfig } from '../../shared/config.ts';
 import { resolveRdsSourceOrReason, toRdsComponent } from '../../shared/databases/rds-database.ts';
 import { type DatabaseNames, type PreparedNode, prepareSetNode } from '../../shared/nodes.ts';

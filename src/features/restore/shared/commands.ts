@@ -1,10 +1,10 @@
-import type { Config } from '../../../config/schema.ts';
-import type { RestorePlan } from '../../../core/restore/plan.ts';
-import { getTargetForm, goesIntoRunningNode } from '../../../core/restore/targets.ts';
-import type { Encoding } from '../../../core/sets/receipts.ts';
-import { quoteShellPath } from '../../../core/text/shell-quote.ts';
-import type { Vault } from '../../../core/vault.ts';
-import { getSetLedger } from '../../../protocols/registry.ts';
+import type { Config } from '#config/schema.ts';
+import type { RestorePlan } from '#core/restore/plan.ts';
+import { getTargetForm, goesIntoRunningNode } from '#core/restore/targets.ts';
+import type { Encoding } from '#core/sets/receipts.ts';
+import { quoteShellPath } from '#core/text/shell-quote.ts';
+import type { Vault } from '#core/vault.ts';
+import { getSetLedger } from '#protocols/registry.ts';
 import type { VaultAccess, VaultContext } from '../../shared/context.ts';
 import { formatVaultAddress, hasBucketSettings } from '../../shared/vaults.ts';
 

@@ -1,5 +1,5 @@
-import { COMMANDS_STATE } from '../../../core/restore/notes/loop.ts';
-import { cannotTell, DONE, notDone } from '../../../core/restore/steps.ts';
+import { COMMANDS_STATE } from '#core/restore/notes/loop.ts';
+import { cannotTell, DONE, notDone } from '#core/restore/steps.ts';
 import type { RunCondition, RunState, Step } from '../contracts/recovery.ts';
 
 /** For a start command that would make a second copy of a node that runs, or is still starting. */

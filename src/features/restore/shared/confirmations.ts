@@ -1,5 +1,5 @@
-import { DONE_BY_HAND, OVERRULED, SHOWN_FAILURE } from '../../../core/restore/notes/loop.ts';
-import { sha256 } from '../../../io/crypto/digest.ts';
+import { DONE_BY_HAND, OVERRULED, SHOWN_FAILURE } from '#core/restore/notes/loop.ts';
+import { sha256 } from '#io/crypto/digest.ts';
 import type { RunState } from '../contracts/recovery.ts';
 
 // What `--done` means to a check. The record keeps it, because the next command may confirm only the next question.

@@ -1,11 +1,11 @@
 import { tmpdir } from 'node:os';
-import { getKindOfArtifact } from '../../../core/kinds/kinds.ts';
-import { findPgBackRestReference } from '../../../core/sets/pgbackrest.ts';
-import { EndReceipt } from '../../../core/sets/receipts.ts';
-import type { Vault } from '../../../core/vault.ts';
-import { removeAbandonedTestFolders, withTestFolder } from '../../../local/disk/test-folder.ts';
-import { readIfIntact } from '../../../vault/logs/documents.ts';
-import { readManifest } from '../../../vault/logs/manifests.ts';
+import { getKindOfArtifact } from '#core/kinds/kinds.ts';
+import { findPgBackRestReference } from '#core/sets/pgbackrest.ts';
+import { EndReceipt } from '#core/sets/receipts.ts';
+import type { Vault } from '#core/vault.ts';
+import { removeAbandonedTestFolders, withTestFolder } from '#local/disk/test-folder.ts';
+import { readIfIntact } from '#vault/logs/documents.ts';
+import { readManifest } from '#vault/logs/manifests.ts';
 import type { VaultContext } from '../../shared/context.ts';
 import { findValidConfig } from '../../shared/vaults.ts';
 

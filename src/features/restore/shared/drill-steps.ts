@@ -1,7 +1,7 @@
-import { LedgerholdError } from '../../../core/errors.ts';
-import type { DrillRecord } from '../../../core/sets/drill.ts';
-import { describeTestError } from '../../../vault/sets/test-outcome.ts';
-import { IdentityNeeded } from '../../../vault/transfer/artifact.ts';
+import { LedgerholdError } from '#core/errors.ts';
+import type { DrillRecord } from '#core/sets/drill.ts';
+import { describeTestError } from '#vault/sets/test-outcome.ts';
+import { IdentityNeeded } from '#vault/transfer/artifact.ts';
 
 /** The record of a drill, before it is signed. */
 export type DrillResult = Omit<DrillRecord, 'signer'>;

@@ -1,8 +1,8 @@
-import { defineError } from '../../../core/errors.ts';
-import type { LeftOut } from '../../../core/restore/left-out.ts';
-import type { FenceEvidence, Statement } from '../../../core/restore/takeover.ts';
-import { CHOOSE_ANOTHER_CLASS } from '../../../core/snapshots/rds.ts';
-import type { Ownership } from '../../../io/postgres/servers/database-properties.ts';
+import { defineError } from '#core/errors.ts';
+import type { LeftOut } from '#core/restore/left-out.ts';
+import type { FenceEvidence, Statement } from '#core/restore/takeover.ts';
+import { CHOOSE_ANOTHER_CLASS } from '#core/snapshots/rds.ts';
+import type { Ownership } from '#io/postgres/servers/database-properties.ts';
 
 export {
   assertKnownSigner,
@@ -10,7 +10,7 @@ export {
   SetNotProven,
   SetNotSound,
   SignerUnknown,
-} from '../../../vault/sets/restorable.ts';
+} from '#vault/sets/restorable.ts';
 
 /** Nobody has confirmed that the node is stopped. */
 export const FenceMissing = defineError('FenceMissing', 'refused', (node: string, unproved: readonly string[] = []) => [

@@ -1,6 +1,6 @@
 import { hostname } from 'node:os';
-import { isExecutionArn } from '../../../core/aws/executions.ts';
-import type { Statement } from '../../../core/restore/takeover.ts';
+import { isExecutionArn } from '#core/aws/executions.ts';
+import type { Statement } from '#core/restore/takeover.ts';
 import type { BaseContext } from '../../shared/context.ts';
 
 /** A person's confirmation that the old node is stopped on every host, and stays stopped. */

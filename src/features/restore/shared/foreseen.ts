@@ -1,6 +1,6 @@
-import type { NetworkPlan } from '../../../core/restore/network-plan.ts';
-import type { Command, RestorePlan } from '../../../core/restore/plan.ts';
-import { byHand } from '../../../core/restore/steps.ts';
+import type { NetworkPlan } from '#core/restore/network-plan.ts';
+import type { Command, RestorePlan } from '#core/restore/plan.ts';
+import { byHand } from '#core/restore/steps.ts';
 
 type Foreseen = NonNullable<NetworkPlan['foreseen']>[number];
 

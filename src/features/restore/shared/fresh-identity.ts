@@ -1,6 +1,6 @@
-import { defineError } from '../../../core/errors.ts';
-import type { RunNotes } from '../../../core/restore/notes/notes.ts';
-import { SET_ASIDE_ALLOWED } from '../../../core/restore/notes/run.ts';
+import { defineError } from '#core/errors.ts';
+import type { RunNotes } from '#core/restore/notes/notes.ts';
+import { SET_ASIDE_ALLOWED } from '#core/restore/notes/run.ts';
 
 /** Asks a person. `found` says which data has another identity than the backup. */
 export type AskSetAside = (found: string) => Promise<boolean>;

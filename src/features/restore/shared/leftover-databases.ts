@@ -1,21 +1,21 @@
-import type { LedgerholdError } from '../../../core/errors.ts';
-import type { Json } from '../../../core/parsing/json.ts';
+import type { LedgerholdError } from '#core/errors.ts';
+import type { Json } from '#core/parsing/json.ts';
 import {
   findLeftoverDatabases,
   type LeftoverDatabaseJson,
   wereReplacedBySameRestore,
-} from '../../../core/restore/leftover-databases.ts';
-import { type ListedDatabase, parseRestoreMark } from '../../../core/restore/state.ts';
-import type { Vault } from '../../../core/vault.ts';
-import { sha256 } from '../../../io/crypto/digest.ts';
-import { type PostgresSource, parseConnection } from '../../../io/postgres/connection.ts';
+} from '#core/restore/leftover-databases.ts';
+import { type ListedDatabase, parseRestoreMark } from '#core/restore/state.ts';
+import type { Vault } from '#core/vault.ts';
+import { sha256 } from '#io/crypto/digest.ts';
+import { type PostgresSource, parseConnection } from '#io/postgres/connection.ts';
 import {
   createTargetInUseError,
   type DatabaseServer,
   withDatabaseServer,
-} from '../../../io/postgres/servers/database-server.ts';
-import type { ToolOptions } from '../../../io/postgres/tools.ts';
-import { getManifestKey } from '../../../vault/layout/layout.ts';
+} from '#io/postgres/servers/database-server.ts';
+import type { ToolOptions } from '#io/postgres/tools.ts';
+import { getManifestKey } from '#vault/layout/layout.ts';
 import { ForeignSubscription, NotLeftOver, NotTheOwner } from './errors.ts';
 import { formatServerAddress, getConnectionKey } from './server-address.ts';
 

@@ -1,10 +1,10 @@
-import { formatIsoSeconds } from '../../../core/names.ts';
-import type { RestorePlan } from '../../../core/restore/plan.ts';
-import { parseRestoreMark, type RestoreMark } from '../../../core/restore/state.ts';
-import { type PostgresSource, parseConnection } from '../../../io/postgres/connection.ts';
-import { withDatabaseServer } from '../../../io/postgres/servers/database-server.ts';
-import type { ToolOptions } from '../../../io/postgres/tools.ts';
-import { readRecoveryStatus } from '../../../io/postgres/wal/restored.ts';
+import { formatIsoSeconds } from '#core/names.ts';
+import type { RestorePlan } from '#core/restore/plan.ts';
+import { parseRestoreMark, type RestoreMark } from '#core/restore/state.ts';
+import { type PostgresSource, parseConnection } from '#io/postgres/connection.ts';
+import { withDatabaseServer } from '#io/postgres/servers/database-server.ts';
+import type { ToolOptions } from '#io/postgres/tools.ts';
+import { readRecoveryStatus } from '#io/postgres/wal/restored.ts';
 
 /** Reads the marks of the restores that are in place on a server. Rejects with a subclass of `CaptureFailed`. */
 export async function listCompletedRestores(source: PostgresSource, tools: ToolOptions): Promise<RestoreMark[]> {

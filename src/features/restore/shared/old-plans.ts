@@ -1,7 +1,7 @@
-import { ChainRestorePlan } from '../../../core/restore/chain-plan.ts';
-import { openNotes } from '../../../core/restore/notes/notes.ts';
-import { ALL_STEPS } from '../../../core/restore/notes/run.ts';
-import type { RunRecord } from '../../../core/restore/run-record.ts';
+import { ChainRestorePlan } from '#core/restore/chain-plan.ts';
+import { openNotes } from '#core/restore/notes/notes.ts';
+import { ALL_STEPS } from '#core/restore/notes/run.ts';
+import type { RunRecord } from '#core/restore/run-record.ts';
 
 // Without a field that 0.12.0 always writes, a plan or a recovery would run with fewer checks.
 

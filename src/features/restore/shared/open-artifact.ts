@@ -1,10 +1,10 @@
-import type { ByteFilter } from '../../../core/ports.ts';
-import type { RestorePlan } from '../../../core/restore/plan.ts';
-import type { Artifact } from '../../../core/sets/receipts.ts';
-import type { Vault } from '../../../core/vault.ts';
-import { CUSTOM_DUMP } from '../../../io/postgres/dumps/dump.ts';
-import { forwardVault } from '../../../vault/access/forward.ts';
-import { openDecodedArtifactStream } from '../../../vault/transfer/artifact.ts';
+import type { ByteFilter } from '#core/ports.ts';
+import type { RestorePlan } from '#core/restore/plan.ts';
+import type { Artifact } from '#core/sets/receipts.ts';
+import type { Vault } from '#core/vault.ts';
+import { CUSTOM_DUMP } from '#io/postgres/dumps/dump.ts';
+import { forwardVault } from '#vault/access/forward.ts';
+import { openDecodedArtifactStream } from '#vault/transfer/artifact.ts';
 
 const FIRST_RANGE_BYTES = 32 * 1024;
 

@@ -1,10 +1,10 @@
 import * as z from 'zod';
-import { LeftOut } from '../../../core/restore/left-out.ts';
-import type { CopyStep } from '../../../core/restore/rds.ts';
-import type { TargetState } from '../../../core/restore/state.ts';
-import { Comparison } from '../../../core/sets/comparison.ts';
-import { Reading } from '../../../core/sets/positions.ts';
-import { SnapshotKind } from '../../../core/snapshots/snapshots.ts';
+import { LeftOut } from '#core/restore/left-out.ts';
+import type { CopyStep } from '#core/restore/rds.ts';
+import type { TargetState } from '#core/restore/state.ts';
+import { Comparison } from '#core/sets/comparison.ts';
+import { Reading } from '#core/sets/positions.ts';
+import { SnapshotKind } from '#core/snapshots/snapshots.ts';
 import type { Json } from '../../shared/json.ts';
 
 const Texts = z.array(z.string());

@@ -1,5 +1,5 @@
 import { open, stat } from 'node:fs/promises';
-import { getErrorCode } from '../../../core/errors.ts';
+import { getErrorCode } from '#core/errors.ts';
 import { FileNotWritten } from '../../shared/system/new-file.ts';
 
 /** Resolves when the reader can take more. */

@@ -1,9 +1,9 @@
-import type { AnyNode } from '../../../config/nodes.ts';
-import { StartReceipt } from '../../../core/sets/receipts.ts';
-import type { Vault } from '../../../core/vault.ts';
-import { parseDatabaseNameFromAddress } from '../../../io/postgres/connection.ts';
-import { readDocument } from '../../../vault/logs/documents.ts';
-import type { StoredManifest } from '../../../vault/logs/manifests.ts';
+import type { AnyNode } from '#config/nodes.ts';
+import { StartReceipt } from '#core/sets/receipts.ts';
+import type { Vault } from '#core/vault.ts';
+import { parseDatabaseNameFromAddress } from '#io/postgres/connection.ts';
+import { readDocument } from '#vault/logs/documents.ts';
+import type { StoredManifest } from '#vault/logs/manifests.ts';
 import type { LoadedConfig } from '../../shared/config.ts';
 import { DeploymentSilent } from '../../shared/logins/effective-database.ts';
 import type { PreparedNode } from '../../shared/nodes.ts';

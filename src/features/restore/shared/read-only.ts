@@ -1,5 +1,5 @@
-import { viewVaultReadOnly } from '../../../vault/access/as-of.ts';
-import { isDeliveredCopy } from '../../../vault/members/delivered-copy.ts';
+import { viewVaultReadOnly } from '#vault/access/as-of.ts';
+import { isDeliveredCopy } from '#vault/members/delivered-copy.ts';
 import type { Context } from '../../shared/context.ts';
 import { readUnlessVaultLost } from './unread.ts';
 

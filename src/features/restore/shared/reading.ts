@@ -1,7 +1,7 @@
-import type { Facts } from '../../../core/sets/facts.ts';
-import { getReadingIfKnown, type Reading } from '../../../core/sets/positions.ts';
-import type { SetVerification } from '../../../vault/sets/verify-set.ts';
-import type { VerifiedSet } from '../../../vault/verify/verified-set.ts';
+import type { Facts } from '#core/sets/facts.ts';
+import { getReadingIfKnown, type Reading } from '#core/sets/positions.ts';
+import type { SetVerification } from '#vault/sets/verify-set.ts';
+import type { VerifiedSet } from '#vault/verify/verified-set.ts';
 import { RestoredDiffers } from './errors.ts';
 
 export {
@@ -10,7 +10,7 @@ export {
   formatReading,
   getAttestedPositions,
   type RestoredReading,
-} from '../../../vault/sets/restored-positions.ts';
+} from '#vault/sets/restored-positions.ts';
 
 /** The parts of a protocol that a restore needs: how to read positions, and their invariants. */
 export type RestoreProtocol = Pick<

@@ -1,5 +1,5 @@
-import { defineError } from '../../../core/errors.ts';
-import { formatBytes } from '../../../core/text/format-bytes.ts';
+import { defineError } from '#core/errors.ts';
+import { formatBytes } from '#core/text/format-bytes.ts';
 
 /** The id with which a person overrules the estimate: a restored database has none of the old one's dead rows. */
 export const ROOM_CONDITION = 'room';

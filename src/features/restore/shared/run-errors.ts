@@ -1,5 +1,5 @@
-import { isExecutionArn } from '../../../core/aws/executions.ts';
-import { defineError } from '../../../core/errors.ts';
+import { isExecutionArn } from '#core/aws/executions.ts';
+import { defineError } from '#core/errors.ts';
 
 const ABANDON = '`ledgerhold restore run --abandon`';
 

@@ -1,9 +1,9 @@
 import { randomUUID } from 'node:crypto';
 import { access, constants, type FileHandle, link, lstat, mkdir, open, readdir, rename, rm } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
-import { succeeds } from '../../../io/async/succeeds.ts';
-import { unpackTar } from '../../../io/compression/unpack.ts';
-import { getWriteRemedy } from '../../../io/system/file-errors.ts';
+import { succeeds } from '#io/async/succeeds.ts';
+import { unpackTar } from '#io/compression/unpack.ts';
+import { getWriteRemedy } from '#io/system/file-errors.ts';
 import type { BaseContext } from '../../shared/context.ts';
 import { FileExists, FileNotWritten } from '../../shared/system/new-file.ts';
 

@@ -1,4 +1,4 @@
-import { formatHosts, type PostgresSource, parseConnection } from '../../../io/postgres/connection.ts';
+import { formatHosts, type PostgresSource, parseConnection } from '#io/postgres/connection.ts';
 import { PlanOutdated } from './errors.ts';
 
 /** Identifies a connection. Includes the user, because a transaction runs as one user. */

@@ -1,10 +1,5 @@
-import { getDatabaseNamesByComponent, type RestorePlan } from '../../../core/restore/plan.ts';
-import {
-  type PostgresSource,
-  parseUrlCertificate,
-  parseUrlLogin,
-  setUrlLogin,
-} from '../../../io/postgres/connection.ts';
+import { getDatabaseNamesByComponent, type RestorePlan } from '#core/restore/plan.ts';
+import { type PostgresSource, parseUrlCertificate, parseUrlLogin, setUrlLogin } from '#io/postgres/connection.ts';
 import { type LoadedConfig, requireNamedOrOnlyNode } from '../../shared/config.ts';
 import { resolveLogin } from '../../shared/logins/database-login.ts';
 import { type PreparedNode, toLoginPorts } from '../../shared/nodes.ts';

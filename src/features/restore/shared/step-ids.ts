@@ -1,5 +1,5 @@
-import type { RestorePlan } from '../../../core/restore/plan.ts';
-import { findEarliestRestorePoint } from '../../../core/restore/points.ts';
+import type { RestorePlan } from '#core/restore/plan.ts';
+import { findEarliestRestorePoint } from '#core/restore/points.ts';
 
 export const getSetName = (plan: RestorePlan): string =>
   `${plan.node}-${plan.seq}${findEarliestRestorePoint(plan) === undefined ? '' : '-log'}`;

@@ -1,9 +1,9 @@
 import { hostname } from 'node:os';
-import { toInstant } from '../../../core/names.ts';
-import { type FenceEvidence, type OldNode, type Statement, UNPROVED } from '../../../core/restore/takeover.ts';
-import { getSetLedger } from '../../../protocols/registry.ts';
-import { findOtherHeir, recordTakeover } from '../../../vault/records/takeovers.ts';
-import type { VerifiedSet } from '../../../vault/verify/verified-set.ts';
+import { toInstant } from '#core/names.ts';
+import { type FenceEvidence, type OldNode, type Statement, UNPROVED } from '#core/restore/takeover.ts';
+import { getSetLedger } from '#protocols/registry.ts';
+import { findOtherHeir, recordTakeover } from '#vault/records/takeovers.ts';
+import type { VerifiedSet } from '#vault/verify/verified-set.ts';
 import type { VaultContext } from '../../shared/context.ts';
 import { createNodePorts } from '../../shared/ledgers/ledger-ports.ts';
 import { findFenceError } from './errors.ts';

@@ -1,12 +1,12 @@
-import { ProbeRefused } from '../../../core/aws/probe.ts';
-import { LedgerholdError, readOrElse, tryRead } from '../../../core/errors.ts';
-import { DONE, notDone, type StepCheck } from '../../../core/restore/steps.ts';
-import type { Vault } from '../../../core/vault.ts';
-import { withRetry } from '../../../io/async/retry.ts';
-import { DatabaseNotReadable } from '../../../io/postgres/errors.ts';
-import { isDatabaseGone, isServerFullError } from '../../../io/postgres/failures.ts';
-import { pause } from '../../../local/timers.ts';
-import { FORMAT_KEY } from '../../../vault/layout/layout.ts';
+import { ProbeRefused } from '#core/aws/probe.ts';
+import { LedgerholdError, readOrElse, tryRead } from '#core/errors.ts';
+import { DONE, notDone, type StepCheck } from '#core/restore/steps.ts';
+import type { Vault } from '#core/vault.ts';
+import { withRetry } from '#io/async/retry.ts';
+import { DatabaseNotReadable } from '#io/postgres/errors.ts';
+import { isDatabaseGone, isServerFullError } from '#io/postgres/failures.ts';
+import { pause } from '#local/timers.ts';
+import { FORMAT_KEY } from '#vault/layout/layout.ts';
 import type { BaseContext } from '../../shared/context.ts';
 import { DatabaseUnseen } from '../../shared/logins/database-access.ts';
 

@@ -1,8 +1,8 @@
-import { type DatabasePlan } from '../../../core/restore/database-plan.ts';
-import type { NetworkPlan, PlanPart } from '../../../core/restore/network-plan.ts';
-import type { RestorePlan } from '../../../core/restore/plan.ts';
-import type { ListedStep } from '../../../core/restore/steps.ts';
-import { describeActionsForOutsideMembers, type OutsideMembers } from '../../../core/sets/outside-members.ts';
+import { type DatabasePlan } from '#core/restore/database-plan.ts';
+import type { NetworkPlan, PlanPart } from '#core/restore/network-plan.ts';
+import type { RestorePlan } from '#core/restore/plan.ts';
+import type { ListedStep } from '#core/restore/steps.ts';
+import { describeActionsForOutsideMembers, type OutsideMembers } from '#core/sets/outside-members.ts';
 
 // The sentences that the runbooks share with the printed plans.
 

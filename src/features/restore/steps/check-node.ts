@@ -1,5 +1,5 @@
-import type { AnyNode } from '../../../config/nodes.ts';
-import { tryRead } from '../../../core/errors.ts';
+import type { AnyNode } from '#config/nodes.ts';
+import { tryRead } from '#core/errors.ts';
 import { requireNamedOrOnlyNode } from '../../shared/config.ts';
 import type { Context } from '../../shared/context.ts';
 import { openDatabase } from '../../shared/databases/database-readers.ts';

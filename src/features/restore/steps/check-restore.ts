@@ -1,8 +1,8 @@
-import type { FailoverPlan } from '../../../core/replication/failover-plan.ts';
-import { type DatabasePlan } from '../../../core/restore/database-plan.ts';
-import type { NetworkPlan, PlanPart } from '../../../core/restore/network-plan.ts';
-import type { RestorePlan } from '../../../core/restore/plan.ts';
-import { listPlacedComponents } from '../../../core/restore/targets.ts';
+import type { FailoverPlan } from '#core/replication/failover-plan.ts';
+import { type DatabasePlan } from '#core/restore/database-plan.ts';
+import type { NetworkPlan, PlanPart } from '#core/restore/network-plan.ts';
+import type { RestorePlan } from '#core/restore/plan.ts';
+import { listPlacedComponents } from '#core/restore/targets.ts';
 import type { Context } from '../../shared/context.ts';
 import { UsageError } from '../../shared/usage-error.ts';
 import { type DatabaseOrFailoverPlan } from '../contracts/ledger.ts';

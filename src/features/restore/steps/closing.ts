@@ -1,9 +1,9 @@
-import { tryRead } from '../../../core/errors.ts';
-import { RESTORED_AT } from '../../../core/restore/notes/databases.ts';
-import type { RestorePlan } from '../../../core/restore/plan.ts';
-import { type PlanNotice } from '../../../core/restore/plan-notices.ts';
-import { quoteShellPath } from '../../../core/text/shell-quote.ts';
-import { getProtocol } from '../../../protocols/registry.ts';
+import { tryRead } from '#core/errors.ts';
+import { RESTORED_AT } from '#core/restore/notes/databases.ts';
+import type { RestorePlan } from '#core/restore/plan.ts';
+import { type PlanNotice } from '#core/restore/plan-notices.ts';
+import { quoteShellPath } from '#core/text/shell-quote.ts';
+import { getProtocol } from '#protocols/registry.ts';
 import type { VaultContext } from '../../shared/context.ts';
 import type { Recovery, RunState, Step } from '../contracts/recovery.ts';
 import type { RecoveredNode } from '../deployment/node.ts';

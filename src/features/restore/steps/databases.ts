@@ -1,10 +1,10 @@
-import { type DatabasePlan } from '../../../core/restore/database-plan.ts';
-import { type ChosenPart, listIdsSourcesFirst, listRestoredParts } from '../../../core/restore/network-plan.ts';
-import { getDatabaseNamesByComponent } from '../../../core/restore/plan.ts';
-import { DONE, guardSteps, notDone, type StepCheck } from '../../../core/restore/steps.ts';
-import { mapConcurrent } from '../../../io/async/map-concurrent.ts';
-import { DatabaseUnavailable } from '../../../io/postgres/errors.ts';
-import { admitsNoClient } from '../../../io/postgres/failures.ts';
+import { type DatabasePlan } from '#core/restore/database-plan.ts';
+import { type ChosenPart, listIdsSourcesFirst, listRestoredParts } from '#core/restore/network-plan.ts';
+import { getDatabaseNamesByComponent } from '#core/restore/plan.ts';
+import { DONE, guardSteps, notDone, type StepCheck } from '#core/restore/steps.ts';
+import { mapConcurrent } from '#io/async/map-concurrent.ts';
+import { DatabaseUnavailable } from '#io/postgres/errors.ts';
+import { admitsNoClient } from '#io/postgres/failures.ts';
 import { type Context, findConfiguredContext } from '../../shared/context.ts';
 import type { KindSteps, Recovering } from '../contracts/kind.ts';
 import type { RestoreLedger } from '../contracts/ledger.ts';

@@ -1,5 +1,5 @@
-import { tryRead } from '../../../core/errors.ts';
-import { formatUnitCommand } from '../../../core/restore/deployments.ts';
+import { tryRead } from '#core/errors.ts';
+import { formatUnitCommand } from '#core/restore/deployments.ts';
 import { findConfiguredContext } from '../../shared/context.ts';
 import type { Recovery, Step, StepSource } from '../contracts/recovery.ts';
 import { listDependentUnits } from '../deployment/systemd.ts';

@@ -1,8 +1,8 @@
-import type { FailoverPlan } from '../../../core/replication/failover-plan.ts';
-import { byHand, cannotTell, DONE, guardSteps, notDone } from '../../../core/restore/steps.ts';
-import { mapConcurrent } from '../../../io/async/map-concurrent.ts';
-import { formatSourceWithoutCredentials, parseConnection } from '../../../io/postgres/connection.ts';
-import { ignoreGoneDatabase } from '../../../io/postgres/failures.ts';
+import type { FailoverPlan } from '#core/replication/failover-plan.ts';
+import { byHand, cannotTell, DONE, guardSteps, notDone } from '#core/restore/steps.ts';
+import { mapConcurrent } from '#io/async/map-concurrent.ts';
+import { formatSourceWithoutCredentials, parseConnection } from '#io/postgres/connection.ts';
+import { ignoreGoneDatabase } from '#io/postgres/failures.ts';
 import { type LoadedConfig, loadConfig } from '../../shared/config.ts';
 import { findConfiguredContext } from '../../shared/context.ts';
 import { resolvePostgresSource } from '../../shared/nodes.ts';

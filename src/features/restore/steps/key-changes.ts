@@ -1,6 +1,6 @@
-import type { Command } from '../../../core/restore/plan.ts';
-import { byHand } from '../../../core/restore/steps.ts';
-import { describeKeyChange, type KeyChange } from '../../../core/rotation/key-log.ts';
+import type { Command } from '#core/restore/plan.ts';
+import { byHand } from '#core/restore/steps.ts';
+import { describeKeyChange, type KeyChange } from '#core/rotation/key-log.ts';
 
 interface ChangedComponent {
   readonly component: string;

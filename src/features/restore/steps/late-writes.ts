@@ -1,7 +1,7 @@
-import { tryRead } from '../../../core/errors.ts';
-import { formatIsoSeconds } from '../../../core/names.ts';
-import { listReaderSourcePairs, listRestoredDatabases } from '../../../core/restore/network-plan.ts';
-import type { WriteMark } from '../../../core/restore/notes/databases.ts';
+import { tryRead } from '#core/errors.ts';
+import { formatIsoSeconds } from '#core/names.ts';
+import { listReaderSourcePairs, listRestoredDatabases } from '#core/restore/network-plan.ts';
+import type { WriteMark } from '#core/restore/notes/databases.ts';
 import {
   LAST_COMMITS_LOGGED,
   POINTS_CHOSEN,
@@ -13,14 +13,14 @@ import {
   RESTORED_AT,
   STOPPED_AT_MS,
   WRITE_MARK,
-} from '../../../core/restore/notes/databases.ts';
-import { SHOWN_FAILURE } from '../../../core/restore/notes/loop.ts';
-import type { RunNotes } from '../../../core/restore/notes/notes.ts';
-import { KNOWN_LOSS, UNMADE_CHECK } from '../../../core/restore/notes/run.ts';
-import type { RestorePlan } from '../../../core/restore/plan.ts';
-import { listRdsTargets, type RdsTarget } from '../../../core/restore/rds.ts';
-import { cannotTell, DONE, notDone, type StepCheck } from '../../../core/restore/steps.ts';
-import { DOWN_STATUSES } from '../../../core/snapshots/rds.ts';
+} from '#core/restore/notes/databases.ts';
+import { SHOWN_FAILURE } from '#core/restore/notes/loop.ts';
+import type { RunNotes } from '#core/restore/notes/notes.ts';
+import { KNOWN_LOSS, UNMADE_CHECK } from '#core/restore/notes/run.ts';
+import type { RestorePlan } from '#core/restore/plan.ts';
+import { listRdsTargets, type RdsTarget } from '#core/restore/rds.ts';
+import { cannotTell, DONE, notDone, type StepCheck } from '#core/restore/steps.ts';
+import { DOWN_STATUSES } from '#core/snapshots/rds.ts';
 import { findConfiguredContext } from '../../shared/context.ts';
 import { findInRds } from '../../shared/databases/rds-database.ts';
 import { DatabaseSilent } from '../../shared/logins/database-access.ts';

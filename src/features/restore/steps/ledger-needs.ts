@@ -1,6 +1,6 @@
-import { mergeFindings } from '../../../core/restore/notices.ts';
-import { RESUME_STEP } from '../../../core/restore/run-record.ts';
-import { mapConcurrent } from '../../../io/async/map-concurrent.ts';
+import { mergeFindings } from '#core/restore/notices.ts';
+import { RESUME_STEP } from '#core/restore/run-record.ts';
+import { mapConcurrent } from '#io/async/map-concurrent.ts';
 import type { DatabaseOrFailoverPlan, LedgerNeeds, RestoreLedger } from '../contracts/ledger.ts';
 import type { Recovery, Step, StepSource } from '../contracts/recovery.ts';
 import type { RecoveredNode } from '../deployment/node.ts';

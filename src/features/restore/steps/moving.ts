@@ -1,9 +1,9 @@
-import { formatIsoSeconds } from '../../../core/names.ts';
-import { COMPARED_POSITION, RESTARTED_AT, RESTORED_AT } from '../../../core/restore/notes/databases.ts';
-import type { StepCheck } from '../../../core/restore/steps.ts';
-import { byHand, cannotTell, DONE, notDone } from '../../../core/restore/steps.ts';
-import { GENERATION_ROLES, isOfEndedGeneration, isOutOfService } from '../../../core/sets/generations.ts';
-import type { Reading } from '../../../core/sets/positions.ts';
+import { formatIsoSeconds } from '#core/names.ts';
+import { COMPARED_POSITION, RESTARTED_AT, RESTORED_AT } from '#core/restore/notes/databases.ts';
+import type { StepCheck } from '#core/restore/steps.ts';
+import { byHand, cannotTell, DONE, notDone } from '#core/restore/steps.ts';
+import { GENERATION_ROLES, isOfEndedGeneration, isOutOfService } from '#core/sets/generations.ts';
+import type { Reading } from '#core/sets/positions.ts';
 import type { Context } from '../../shared/context.ts';
 import type { RunState, Step } from '../contracts/recovery.ts';
 import { checkDeploymentUp } from '../deployment/control.ts';

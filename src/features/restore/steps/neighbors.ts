@@ -1,17 +1,17 @@
-import { ProbeUnavailable } from '../../../core/aws/probe.ts';
-import { type LedgerholdError } from '../../../core/errors.ts';
+import { ProbeUnavailable } from '#core/aws/probe.ts';
+import { type LedgerholdError } from '#core/errors.ts';
 import {
   describeNeighborLoss,
   describeNeighbors,
   NO_NEIGHBORS_TITLE,
   OTHER_DATABASES,
-} from '../../../core/restore/neighbors.ts';
-import { ACCEPTED_NEIGHBORS, RESTORED_NEIGHBORS, SEEN_NEIGHBORS } from '../../../core/restore/notes/databases.ts';
-import { KNOWN_LOSS, UNMADE_CHECK } from '../../../core/restore/notes/run.ts';
-import { cannotTell, DONE, notDone, type StepCheck } from '../../../core/restore/steps.ts';
-import { listWholeServerParts } from '../../../core/restore/targets.ts';
-import { mapConcurrent } from '../../../io/async/map-concurrent.ts';
-import { admitsNoClient, isRoleMissing, isServerFullError } from '../../../io/postgres/failures.ts';
+} from '#core/restore/neighbors.ts';
+import { ACCEPTED_NEIGHBORS, RESTORED_NEIGHBORS, SEEN_NEIGHBORS } from '#core/restore/notes/databases.ts';
+import { KNOWN_LOSS, UNMADE_CHECK } from '#core/restore/notes/run.ts';
+import { cannotTell, DONE, notDone, type StepCheck } from '#core/restore/steps.ts';
+import { listWholeServerParts } from '#core/restore/targets.ts';
+import { mapConcurrent } from '#io/async/map-concurrent.ts';
+import { admitsNoClient, isRoleMissing, isServerFullError } from '#io/postgres/failures.ts';
 import { type Context, findConfiguredContext } from '../../shared/context.ts';
 import { DatabaseUnseen } from '../../shared/logins/database-access.ts';
 import type { Recovering } from '../contracts/kind.ts';

@@ -1,18 +1,18 @@
-import { type LedgerholdError, tryRead } from '../../../core/errors.ts';
-import { RESTORED_BLOCKS, type RestoredBlocks } from '../../../core/restore/notes/databases.ts';
-import { DONE, notDone, type StepCheck } from '../../../core/restore/steps.ts';
-import { isOutOfService } from '../../../core/sets/generations.ts';
-import type { KnownReading } from '../../../core/sets/positions.ts';
+import { type LedgerholdError, tryRead } from '#core/errors.ts';
+import { RESTORED_BLOCKS, type RestoredBlocks } from '#core/restore/notes/databases.ts';
+import { DONE, notDone, type StepCheck } from '#core/restore/steps.ts';
+import { isOutOfService } from '#core/sets/generations.ts';
+import type { KnownReading } from '#core/sets/positions.ts';
 import {
   CANNOT_START_GUIDE,
   describeHang,
   describeMissingBlocks,
   describeSilence,
   NO_TOPOLOGY_CHANGE,
-} from '../../../protocols/canton/orderer/messages.ts';
-import { listOrdererPairs } from '../../../protocols/canton/orderer/pairs.ts';
-import { hasPeerWithBlocks, predictRestart, type RestoredPair } from '../../../protocols/canton/orderer/restart.ts';
-import { parseRestartNotes } from '../../../protocols/canton/orderer/state.ts';
+} from '#protocols/canton/orderer/messages.ts';
+import { listOrdererPairs } from '#protocols/canton/orderer/pairs.ts';
+import { hasPeerWithBlocks, predictRestart, type RestoredPair } from '#protocols/canton/orderer/restart.ts';
+import { parseRestartNotes } from '#protocols/canton/orderer/state.ts';
 import type { Context } from '../../shared/context.ts';
 import type { RunCondition, RunState } from '../contracts/recovery.ts';
 import { openRestoredDatabases, type RecoveredNode, type RestoredDatabaseReader } from '../deployment/node.ts';

@@ -1,7 +1,7 @@
-import { formatIsoSeconds } from '../../../core/names.ts';
-import { type DatabasePlan } from '../../../core/restore/database-plan.ts';
-import { listPlannedChoices } from '../../../core/restore/fitting-sets.ts';
-import { addTransitiveReaders } from '../../../core/restore/network-plan.ts';
+import { formatIsoSeconds } from '#core/names.ts';
+import { type DatabasePlan } from '#core/restore/database-plan.ts';
+import { listPlannedChoices } from '#core/restore/fitting-sets.ts';
+import { addTransitiveReaders } from '#core/restore/network-plan.ts';
 import {
   LAST_COMMITS_LOGGED,
   POINTS_CHOSEN,
@@ -9,12 +9,12 @@ import {
   STOPPED_AT_MS,
   SURVIVORS_REVIEWED,
   WRITE_MARK,
-} from '../../../core/restore/notes/databases.ts';
-import type { Note } from '../../../core/restore/notes/define.ts';
-import type { RunNotes } from '../../../core/restore/notes/notes.ts';
-import { UNMADE_CHECK } from '../../../core/restore/notes/run.ts';
-import type { PointChoice } from '../../../core/restore/point-choice.ts';
-import { byHand, DONE, notDone, type StepCheck } from '../../../core/restore/steps.ts';
+} from '#core/restore/notes/databases.ts';
+import type { Note } from '#core/restore/notes/define.ts';
+import type { RunNotes } from '#core/restore/notes/notes.ts';
+import { UNMADE_CHECK } from '#core/restore/notes/run.ts';
+import type { PointChoice } from '#core/restore/point-choice.ts';
+import { byHand, DONE, notDone, type StepCheck } from '#core/restore/steps.ts';
 import { type Context, findConfiguredContext } from '../../shared/context.ts';
 import { isRunningInRds } from '../../shared/databases/rds-database.ts';
 import type { RunState, Step, StepSource } from '../contracts/recovery.ts';

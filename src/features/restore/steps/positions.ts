@@ -1,7 +1,7 @@
-import { defineError, type LedgerholdError, tryRead } from '../../../core/errors.ts';
-import type { NodeName } from '../../../core/names.ts';
-import { type DatabasePlan } from '../../../core/restore/database-plan.ts';
-import { listPlannedChoices } from '../../../core/restore/fitting-sets.ts';
+import { defineError, type LedgerholdError, tryRead } from '#core/errors.ts';
+import type { NodeName } from '#core/names.ts';
+import { type DatabasePlan } from '#core/restore/database-plan.ts';
+import { listPlannedChoices } from '#core/restore/fitting-sets.ts';
 import {
   COMPARED_COUNTERS,
   COMPARED_IDENTITY,
@@ -10,13 +10,13 @@ import {
   RESTORED_BLOCKS,
   RESTORED_STATE_UNREAD,
   UNCOMPARED_COUNT,
-} from '../../../core/restore/notes/databases.ts';
-import { byHand, cannotTell, DONE, notDone, type StepCheck } from '../../../core/restore/steps.ts';
-import { quoteShellPath } from '../../../core/text/shell-quote.ts';
-import { mapConcurrent } from '../../../io/async/map-concurrent.ts';
-import { isDatabaseGone } from '../../../io/postgres/failures.ts';
-import { readRestoreLog } from '../../../vault/sets/backup-guard.ts';
-import { findNewestManifest } from '../../../vault/sets/newest.ts';
+} from '#core/restore/notes/databases.ts';
+import { byHand, cannotTell, DONE, notDone, type StepCheck } from '#core/restore/steps.ts';
+import { quoteShellPath } from '#core/text/shell-quote.ts';
+import { mapConcurrent } from '#io/async/map-concurrent.ts';
+import { isDatabaseGone } from '#io/postgres/failures.ts';
+import { readRestoreLog } from '#vault/sets/backup-guard.ts';
+import { findNewestManifest } from '#vault/sets/newest.ts';
 import { DatabaseUnseen } from '../../shared/logins/database-access.ts';
 import { type DatabaseOrFailoverPlan } from '../contracts/ledger.ts';
 import type { RunCondition, RunState, Step, StepSource } from '../contracts/recovery.ts';

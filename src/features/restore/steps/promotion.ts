@@ -1,9 +1,9 @@
 import { isDeepStrictEqual } from 'node:util';
-import type { FailoverPlan } from '../../../core/replication/failover-plan.ts';
-import { DONE, notDone } from '../../../core/restore/steps.ts';
-import { getReadingIfKnown, type Reading } from '../../../core/sets/positions.ts';
-import type { PostgresSource } from '../../../io/postgres/connection.ts';
-import { isSuperuser, promoteStandby, queryPromotionTime } from '../../../io/postgres/replication/promotion.ts';
+import type { FailoverPlan } from '#core/replication/failover-plan.ts';
+import { DONE, notDone } from '#core/restore/steps.ts';
+import { getReadingIfKnown, type Reading } from '#core/sets/positions.ts';
+import type { PostgresSource } from '#io/postgres/connection.ts';
+import { isSuperuser, promoteStandby, queryPromotionTime } from '#io/postgres/replication/promotion.ts';
 import type { Context } from '../../shared/context.ts';
 import type { RunCondition, RunState, Step } from '../contracts/recovery.ts';
 import { assessStandbys } from '../failover/failover.ts';

@@ -1,15 +1,9 @@
-import { COMMANDS_STATE } from '../../../core/restore/notes/loop.ts';
-import type { Command, RestorePlan } from '../../../core/restore/plan.ts';
-import { byHand, cannotTell, DONE, guardSteps, notDone } from '../../../core/restore/steps.ts';
-import {
-  type Changes,
-  describeChanges,
-  findChanges,
-  getBackupInventory,
-  isKnown,
-} from '../../../core/rotation/inventory.ts';
-import { SEQUENCER } from '../../../protocols/canton/orderer/pairs.ts';
-import { isCanton37OrLater, SCHEMA_NOTE } from '../../../protocols/canton/schema.ts';
+import { COMMANDS_STATE } from '#core/restore/notes/loop.ts';
+import type { Command, RestorePlan } from '#core/restore/plan.ts';
+import { byHand, cannotTell, DONE, guardSteps, notDone } from '#core/restore/steps.ts';
+import { type Changes, describeChanges, findChanges, getBackupInventory, isKnown } from '#core/rotation/inventory.ts';
+import { SEQUENCER } from '#protocols/canton/orderer/pairs.ts';
+import { isCanton37OrLater, SCHEMA_NOTE } from '#protocols/canton/schema.ts';
 import type { RestoreLedger } from '../contracts/ledger.ts';
 import type { RunCondition, RunState, Step } from '../contracts/recovery.ts';
 import { commandsOrPerson } from '../deployment/control.ts';

@@ -1,5 +1,5 @@
-import { DEPLOYMENT_CALL, isCalledCommand } from '../../../core/restore/deployments.ts';
-import { DONE } from '../../../core/restore/steps.ts';
+import { DEPLOYMENT_CALL, isCalledCommand } from '#core/restore/deployments.ts';
+import { DONE } from '#core/restore/steps.ts';
 import type { Recovery, RunCondition, Step } from '../contracts/recovery.ts';
 import { checkDeploymentDown } from '../deployment/control.ts';
 

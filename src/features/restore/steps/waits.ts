@@ -1,4 +1,4 @@
-import { TOLERANCE_SECONDS } from '../../../core/restore/notes/run.ts';
+import { TOLERANCE_SECONDS } from '#core/restore/notes/run.ts';
 import type { RunState } from '../contracts/recovery.ts';
 import { openRestoredDatabases, type RecoveredNode } from '../deployment/node.ts';
 import { listPostRollbackWaits } from '../failover/follow-ups.ts';

@@ -1,9 +1,9 @@
-import { LedgerholdError, readOrElse } from '../../../core/errors.ts';
-import { WRITE_MARK, type WriteMark } from '../../../core/restore/notes/databases.ts';
-import type { RunNotes } from '../../../core/restore/notes/notes.ts';
-import { findNewestEventTime } from '../../../core/restore/survivors.ts';
-import { NoSuchDatabase } from '../../../io/postgres/errors.ts';
-import { getProtocol } from '../../../protocols/registry.ts';
+import { LedgerholdError, readOrElse } from '#core/errors.ts';
+import { WRITE_MARK, type WriteMark } from '#core/restore/notes/databases.ts';
+import type { RunNotes } from '#core/restore/notes/notes.ts';
+import { findNewestEventTime } from '#core/restore/survivors.ts';
+import { NoSuchDatabase } from '#io/postgres/errors.ts';
+import { getProtocol } from '#protocols/registry.ts';
 import { openRdsDatabase } from '../../shared/databases/database-readers.ts';
 import { DatabaseUnseen } from '../../shared/logins/database-access.ts';
 import type { RunState } from '../contracts/recovery.ts';

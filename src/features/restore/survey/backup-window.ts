@@ -1,9 +1,9 @@
-import { formatSetId, parseSetSeq } from '../../../core/names.ts';
-import { describeDamage } from '../../../core/restore/objections.ts';
-import type { ComparedPeriod } from '../../../core/restore/reliance.ts';
-import type { Backup } from '../../../vault/sets/catalogue.ts';
-import { createBreakFinder } from '../../../vault/sets/position-breaks.ts';
-import type { StoredSets } from '../../../vault/sets/status.ts';
+import { formatSetId, parseSetSeq } from '#core/names.ts';
+import { describeDamage } from '#core/restore/objections.ts';
+import type { ComparedPeriod } from '#core/restore/reliance.ts';
+import type { Backup } from '#vault/sets/catalogue.ts';
+import { createBreakFinder } from '#vault/sets/position-breaks.ts';
+import type { StoredSets } from '#vault/sets/status.ts';
 
 /** The backups of a node that a plan has read. Each method resolves to whether it has read more. */
 export interface BackupWindow {

@@ -1,18 +1,18 @@
-import { listDamage } from '../../../core/evidence/queries.ts';
-import type { Damage } from '../../../core/evidence/record.ts';
-import { isInRepository } from '../../../core/kinds/kinds.ts';
-import { parseSetSeq } from '../../../core/names.ts';
-import type { BackupFacts } from '../../../core/restore/faults.ts';
-import { describeDamage } from '../../../core/restore/objections.ts';
-import type { RdsLocation } from '../../../core/restore/other-region.ts';
-import { isColdFinding } from '../../../core/verify/cold.ts';
-import { mapConcurrent } from '../../../io/async/map-concurrent.ts';
-import { listUncopiedComponents } from '../../../vault/copies/usable-copy.ts';
-import { resolveTrustedKeys } from '../../../vault/logs/trust.ts';
-import { readEvidenceWithKeys } from '../../../vault/records/evidence.ts';
-import { type Backup, openCatalogue } from '../../../vault/sets/catalogue.ts';
-import { openStoredSets } from '../../../vault/sets/status.ts';
-import { toVerifiedSet, type VerifySetOptions, verifyComponentBytes } from '../../../vault/verify/verified-set.ts';
+import { listDamage } from '#core/evidence/queries.ts';
+import type { Damage } from '#core/evidence/record.ts';
+import { isInRepository } from '#core/kinds/kinds.ts';
+import { parseSetSeq } from '#core/names.ts';
+import type { BackupFacts } from '#core/restore/faults.ts';
+import { describeDamage } from '#core/restore/objections.ts';
+import type { RdsLocation } from '#core/restore/other-region.ts';
+import { isColdFinding } from '#core/verify/cold.ts';
+import { mapConcurrent } from '#io/async/map-concurrent.ts';
+import { listUncopiedComponents } from '#vault/copies/usable-copy.ts';
+import { resolveTrustedKeys } from '#vault/logs/trust.ts';
+import { readEvidenceWithKeys } from '#vault/records/evidence.ts';
+import { type Backup, openCatalogue } from '#vault/sets/catalogue.ts';
+import { openStoredSets } from '#vault/sets/status.ts';
+import { toVerifiedSet, type VerifySetOptions, verifyComponentBytes } from '#vault/verify/verified-set.ts';
 import type { WindowSource } from './backup-window.ts';
 
 export interface CandidateOptions extends VerifySetOptions {

@@ -1,7 +1,7 @@
-import { formatSetId } from '../../../core/names.ts';
-import { CHANGES_SINCE_BACKUP } from '../../../core/restore/notes/databases.ts';
-import { openNotes, type RunNotes } from '../../../core/restore/notes/notes.ts';
-import type { RestorePlan } from '../../../core/restore/plan.ts';
+import { formatSetId } from '#core/names.ts';
+import { CHANGES_SINCE_BACKUP } from '#core/restore/notes/databases.ts';
+import { openNotes, type RunNotes } from '#core/restore/notes/notes.ts';
+import type { RestorePlan } from '#core/restore/plan.ts';
 import {
   type CantonInventory,
   type Changes,
@@ -9,16 +9,16 @@ import {
   findChanges,
   getBackupInventory,
   isKnown,
-} from '../../../core/rotation/inventory.ts';
-import { selectKeyChanges } from '../../../core/rotation/key-log.ts';
-import type { Manifest } from '../../../core/sets/manifest.ts';
-import type { Vault } from '../../../core/vault.ts';
-import { mapConcurrent } from '../../../io/async/map-concurrent.ts';
-import { listVaultSubfolderNames, readManifest } from '../../../vault/logs/manifests.ts';
-import { readOrAddFinding } from '../../../vault/logs/verify-log.ts';
-import { findNewestRestoreOrUndo } from '../../../vault/records/restores.ts';
-import { readRestoreLog } from '../../../vault/sets/backup-guard.ts';
-import { findNewestManifest } from '../../../vault/sets/newest.ts';
+} from '#core/rotation/inventory.ts';
+import { selectKeyChanges } from '#core/rotation/key-log.ts';
+import type { Manifest } from '#core/sets/manifest.ts';
+import type { Vault } from '#core/vault.ts';
+import { mapConcurrent } from '#io/async/map-concurrent.ts';
+import { listVaultSubfolderNames, readManifest } from '#vault/logs/manifests.ts';
+import { readOrAddFinding } from '#vault/logs/verify-log.ts';
+import { findNewestRestoreOrUndo } from '#vault/records/restores.ts';
+import { readRestoreLog } from '#vault/sets/backup-guard.ts';
+import { findNewestManifest } from '#vault/sets/newest.ts';
 import { findConfiguredContext, type VaultContext } from '../../shared/context.ts';
 import type { PreparedNode } from '../../shared/nodes.ts';
 import { openPlanVault } from '../../shared/vaults.ts';

@@ -1,25 +1,25 @@
-import { isSetNode } from '../../../config/order.ts';
-import { omitArchives } from '../../../config/sets/archives.ts';
-import { getIfChecked, listFaults } from '../../../core/restore/faults.ts';
+import { isSetNode } from '#config/order.ts';
+import { omitArchives } from '#config/sets/archives.ts';
+import { getIfChecked, listFaults } from '#core/restore/faults.ts';
 import {
   type Candidate,
   type ChooseSetOptions,
   listObjections,
   NoSafeSet,
   type PassedOver,
-} from '../../../core/restore/objections.ts';
-import type { Vault } from '../../../core/vault.ts';
-import { toTesseraNodeName } from '../../../protocols/ethereum/payloads.ts';
-import { getProtocol } from '../../../protocols/registry.ts';
-import { describeNestedVaults } from '../../../vault/files/uncited.ts';
+} from '#core/restore/objections.ts';
+import type { Vault } from '#core/vault.ts';
+import { toTesseraNodeName } from '#protocols/ethereum/payloads.ts';
+import { getProtocol } from '#protocols/registry.ts';
+import { describeNestedVaults } from '#vault/files/uncited.ts';
 import {
   findNewestSetSeq,
   listManifestSeqsNewestFirst,
   listVaultSubfolderNames,
   NoSuchSet,
-} from '../../../vault/logs/manifests.ts';
-import type { Backup } from '../../../vault/sets/catalogue.ts';
-import type { VerifySetOptions } from '../../../vault/verify/verified-set.ts';
+} from '#vault/logs/manifests.ts';
+import type { Backup } from '#vault/sets/catalogue.ts';
+import type { VerifySetOptions } from '#vault/verify/verified-set.ts';
 import type { VaultContext } from '../../shared/context.ts';
 import { UsageError } from '../../shared/usage-error.ts';
 import { createSnapshotExistenceVerifier } from '../../verify/snapshots.ts';

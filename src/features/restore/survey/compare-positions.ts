@@ -1,24 +1,19 @@
-import { LedgerholdError } from '../../../core/errors.ts';
-import {
-  buildReaderSourceLinks,
-  describeStateConflict,
-  type Part,
-  type StateConflict,
-} from '../../../core/restore/fit.ts';
+import { LedgerholdError } from '#core/errors.ts';
+import { buildReaderSourceLinks, describeStateConflict, type Part, type StateConflict } from '#core/restore/fit.ts';
 import {
   type ChosenPart,
   goesBack,
   listAffectedPartsReadersFirst,
   type NetworkPlan,
-} from '../../../core/restore/network-plan.ts';
-import { listPlannedPeerHelp, type PeerHelp } from '../../../core/restore/peer-help.ts';
-import { getDatabaseNamesByComponent, type RestorePlan } from '../../../core/restore/plan.ts';
-import { findNewestEventTime } from '../../../core/restore/survivors.ts';
-import { findOwnGeneration } from '../../../core/sets/generations.ts';
-import { findUncomparedMembersOfRestoredSources, type OutsideMembers } from '../../../core/sets/outside-members.ts';
-import { getReadingIfKnown, isOrderOnly } from '../../../core/sets/positions.ts';
-import type { PostgresSource } from '../../../io/postgres/connection.ts';
-import { readRecoveryStatus } from '../../../io/postgres/wal/restored.ts';
+} from '#core/restore/network-plan.ts';
+import { listPlannedPeerHelp, type PeerHelp } from '#core/restore/peer-help.ts';
+import { getDatabaseNamesByComponent, type RestorePlan } from '#core/restore/plan.ts';
+import { findNewestEventTime } from '#core/restore/survivors.ts';
+import { findOwnGeneration } from '#core/sets/generations.ts';
+import { findUncomparedMembersOfRestoredSources, type OutsideMembers } from '#core/sets/outside-members.ts';
+import { getReadingIfKnown, isOrderOnly } from '#core/sets/positions.ts';
+import type { PostgresSource } from '#io/postgres/connection.ts';
+import { readRecoveryStatus } from '#io/postgres/wal/restored.ts';
 import type { Context } from '../../shared/context.ts';
 import { openDatabase } from '../../shared/databases/database-readers.ts';
 import { findInRds } from '../../shared/databases/rds-database.ts';

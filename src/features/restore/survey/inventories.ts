@@ -1,8 +1,8 @@
-import { LedgerholdError } from '../../../core/errors.ts';
-import { type CantonInventory, getBackupInventory, isKnown } from '../../../core/rotation/inventory.ts';
-import type { Manifest } from '../../../core/sets/manifest.ts';
-import { mapConcurrent } from '../../../io/async/map-concurrent.ts';
-import { queryOtherIdentity } from '../../../protocols/canton/inventory.ts';
+import { LedgerholdError } from '#core/errors.ts';
+import { type CantonInventory, getBackupInventory, isKnown } from '#core/rotation/inventory.ts';
+import type { Manifest } from '#core/sets/manifest.ts';
+import { mapConcurrent } from '#io/async/map-concurrent.ts';
+import { queryOtherIdentity } from '#protocols/canton/inventory.ts';
 import { openLiveDatabases, type ReaderContext } from '../../shared/databases/database-readers.ts';
 import type { PreparedNode } from '../../shared/nodes.ts';
 import { retryUnread } from '../shared/unread.ts';

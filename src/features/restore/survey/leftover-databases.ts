@@ -1,10 +1,10 @@
-import { tryRead } from '../../../core/errors.ts';
-import { wereReplacedBySameRestore } from '../../../core/restore/leftover-databases.ts';
-import { quoteShellArg } from '../../../core/text/shell-quote.ts';
-import type { Vault } from '../../../core/vault.ts';
-import { hasObjects } from '../../../vault/access/listing.ts';
-import { getHoldsPrefix } from '../../../vault/layout/layout.ts';
-import type { StoredManifest } from '../../../vault/logs/manifests.ts';
+import { tryRead } from '#core/errors.ts';
+import { wereReplacedBySameRestore } from '#core/restore/leftover-databases.ts';
+import { quoteShellArg } from '#core/text/shell-quote.ts';
+import type { Vault } from '#core/vault.ts';
+import { hasObjects } from '#vault/access/listing.ts';
+import { getHoldsPrefix } from '#vault/layout/layout.ts';
+import type { StoredManifest } from '#vault/logs/manifests.ts';
 import { requireNamedOrOnlyNode } from '../../shared/config.ts';
 import type { BaseContext, Context } from '../../shared/context.ts';
 import { type FoundDatabase, listLeftoverDatabases } from '../shared/leftover-databases.ts';

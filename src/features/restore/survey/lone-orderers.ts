@@ -1,6 +1,6 @@
-import { hasPeersByDefault, toBackedUpPart } from '../../../protocols/canton/orderer/outlook.ts';
-import { listSplitPairs } from '../../../protocols/canton/orderer/pairs.ts';
-import { getProtocol } from '../../../protocols/registry.ts';
+import { hasPeersByDefault, toBackedUpPart } from '#protocols/canton/orderer/outlook.ts';
+import { listSplitPairs } from '#protocols/canton/orderer/pairs.ts';
+import { getProtocol } from '#protocols/registry.ts';
 import type { Context } from '../../shared/context.ts';
 import { readUnlessVaultLost } from '../shared/unread.ts';
 import { tryReadNewestEndReceipt } from './members.ts';

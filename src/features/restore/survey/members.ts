@@ -1,20 +1,20 @@
-import { ignoreError } from '../../../core/errors.ts';
-import { listPlannedPeerHelp } from '../../../core/restore/peer-help.ts';
-import { findComponentRestorePoint, type RestorePlan } from '../../../core/restore/plan.ts';
-import { getReadingWithMembers } from '../../../core/sets/noted-members.ts';
+import { ignoreError } from '#core/errors.ts';
+import { listPlannedPeerHelp } from '#core/restore/peer-help.ts';
+import { findComponentRestorePoint, type RestorePlan } from '#core/restore/plan.ts';
+import { getReadingWithMembers } from '#core/sets/noted-members.ts';
 import {
   findUncomparedMembersOfRestoredSources,
   listRolledBackInvariants,
   type OutsideMembers,
   type ReadPart,
-} from '../../../core/sets/outside-members.ts';
-import type { Invariant } from '../../../core/sets/positions.ts';
-import { EndReceipt } from '../../../core/sets/receipts.ts';
-import { ColdObject, type Vault } from '../../../core/vault.ts';
-import { mapConcurrent } from '../../../io/async/map-concurrent.ts';
-import { readIfIntact } from '../../../vault/logs/documents.ts';
-import { readManifestsNewestFirst } from '../../../vault/sets/newest.ts';
-import type { VerifiedSet } from '../../../vault/verify/verified-set.ts';
+} from '#core/sets/outside-members.ts';
+import type { Invariant } from '#core/sets/positions.ts';
+import { EndReceipt } from '#core/sets/receipts.ts';
+import { ColdObject, type Vault } from '#core/vault.ts';
+import { mapConcurrent } from '#io/async/map-concurrent.ts';
+import { readIfIntact } from '#vault/logs/documents.ts';
+import { readManifestsNewestFirst } from '#vault/sets/newest.ts';
+import type { VerifiedSet } from '#vault/verify/verified-set.ts';
 import type { LoadedConfig } from '../../shared/config.ts';
 import { readUnlessVaultLost } from '../shared/unread.ts';
 import { listConfiguredDatabasesWithInvariants } from './parts.ts';

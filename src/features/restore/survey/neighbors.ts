@@ -1,17 +1,17 @@
-import type { SetNode } from '../../../config/nodes.ts';
-import type { ServerDatabase } from '../../../core/aws/probe.ts';
-import { LedgerholdError, tryRead } from '../../../core/errors.ts';
+import type { SetNode } from '#config/nodes.ts';
+import type { ServerDatabase } from '#core/aws/probe.ts';
+import { LedgerholdError, tryRead } from '#core/errors.ts';
 import {
   describeNeighborLoss,
   describeUncheckedLoss,
   listNeighbors,
   type ServerOwners,
-} from '../../../core/restore/neighbors.ts';
-import type { Manifest } from '../../../core/sets/manifest.ts';
-import { DOWN_STATUSES } from '../../../core/snapshots/rds.ts';
-import { mapConcurrent } from '../../../io/async/map-concurrent.ts';
-import { sha256 } from '../../../io/crypto/digest.ts';
-import { parseConnection } from '../../../io/postgres/connection.ts';
+} from '#core/restore/neighbors.ts';
+import type { Manifest } from '#core/sets/manifest.ts';
+import { DOWN_STATUSES } from '#core/snapshots/rds.ts';
+import { mapConcurrent } from '#io/async/map-concurrent.ts';
+import { sha256 } from '#io/crypto/digest.ts';
+import { parseConnection } from '#io/postgres/connection.ts';
 import {
   askRdsAddress,
   openDatabase,

@@ -1,4 +1,4 @@
-import type { Reader } from '../../../core/sets/positions.ts';
+import type { Reader } from '#core/sets/positions.ts';
 import type { ConfiguredPart } from './parts.ts';
 
 /** A part in the form that pairs orderers with sequencers. `component` and `reads` are ids here. */

@@ -1,15 +1,15 @@
-import { getKindOfArtifact } from '../../../core/kinds/kinds.ts';
+import { getKindOfArtifact } from '#core/kinds/kinds.ts';
 import {
   describeAbsentIdentities,
   findIdentitiesAbsence,
   isAbsentIdentitiesArtifact,
-} from '../../../core/sets/absent-identities.ts';
-import type { Artifact } from '../../../core/sets/receipts.ts';
-import { formatSuggestion } from '../../../core/text/nearest.ts';
-import { getProtocol } from '../../../protocols/registry.ts';
-import { requireSetBySelector } from '../../../vault/logs/manifests.ts';
-import { openDecodedArtifactStream } from '../../../vault/transfer/artifact.ts';
-import { loadCheckedSet, type VerifiedSet, type VerifySetOptions } from '../../../vault/verify/verified-set.ts';
+} from '#core/sets/absent-identities.ts';
+import type { Artifact } from '#core/sets/receipts.ts';
+import { formatSuggestion } from '#core/text/nearest.ts';
+import { getProtocol } from '#protocols/registry.ts';
+import { requireSetBySelector } from '#vault/logs/manifests.ts';
+import { openDecodedArtifactStream } from '#vault/transfer/artifact.ts';
+import { loadCheckedSet, type VerifiedSet, type VerifySetOptions } from '#vault/verify/verified-set.ts';
 import type { BaseContext, VaultContext } from '../../shared/context.ts';
 import { openDecryption } from '../../shared/decryption.ts';
 import { UsageError } from '../../shared/usage-error.ts';

@@ -1,17 +1,17 @@
 import * as z from 'zod';
-import type { DatabaseReader } from '../../../core/aws/probe.ts';
-import { readOrElse } from '../../../core/errors.ts';
-import { getReadingIfKnown, type Reading } from '../../../core/sets/positions.ts';
-import { describeStartProblem } from '../../../protocols/canton/orderer/advice.ts';
+import type { DatabaseReader } from '#core/aws/probe.ts';
+import { readOrElse } from '#core/errors.ts';
+import { getReadingIfKnown, type Reading } from '#core/sets/positions.ts';
+import { describeStartProblem } from '#protocols/canton/orderer/advice.ts';
 import {
   findRestartProblems,
   hasPeersByDefault,
   type RestartProblem,
   type SynchronizerPart,
-} from '../../../protocols/canton/orderer/outlook.ts';
-import { listOrdererPairs } from '../../../protocols/canton/orderer/pairs.ts';
-import { parseRestartNotes, type RestartState } from '../../../protocols/canton/orderer/state.ts';
-import { getProtocol } from '../../../protocols/registry.ts';
+} from '#protocols/canton/orderer/outlook.ts';
+import { listOrdererPairs } from '#protocols/canton/orderer/pairs.ts';
+import { parseRestartNotes, type RestartState } from '#protocols/canton/orderer/state.ts';
+import { getProtocol } from '#protocols/registry.ts';
 import type { ConfiguredPart } from './parts.ts';
 
 /** Why a sequencer would not deliver blocks at once, if it started from its rows and its orderer's as they are now. */

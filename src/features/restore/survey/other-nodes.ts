@@ -1,21 +1,16 @@
-import { defineError } from '../../../core/errors.ts';
-import {
-  buildReaderSourceLinks,
-  describeStateConflict,
-  type Part,
-  type StateConflict,
-} from '../../../core/restore/fit.ts';
+import { defineError } from '#core/errors.ts';
+import { buildReaderSourceLinks, describeStateConflict, type Part, type StateConflict } from '#core/restore/fit.ts';
 import {
   findPlannedSetOrTime,
   type PlannedChoices,
   prependPlannedPointInTimeState,
-} from '../../../core/restore/fitting-sets.ts';
-import { listRestoredParts } from '../../../core/restore/network-plan.ts';
-import type { PeerHelp } from '../../../core/restore/peer-help.ts';
-import type { RestorePlan } from '../../../core/restore/plan.ts';
-import { listComparedPeriods, type Reliance } from '../../../core/restore/reliance.ts';
-import { getProtocol } from '../../../protocols/registry.ts';
-import type { VerifySetOptions } from '../../../vault/verify/verified-set.ts';
+} from '#core/restore/fitting-sets.ts';
+import { listRestoredParts } from '#core/restore/network-plan.ts';
+import type { PeerHelp } from '#core/restore/peer-help.ts';
+import type { RestorePlan } from '#core/restore/plan.ts';
+import { listComparedPeriods, type Reliance } from '#core/restore/reliance.ts';
+import { getProtocol } from '#protocols/registry.ts';
+import type { VerifySetOptions } from '#vault/verify/verified-set.ts';
 import { queryOrWarn } from '../../backup/warn.ts';
 import type { Context } from '../../shared/context.ts';
 import { compareNetworkPositions } from './compare-positions.ts';

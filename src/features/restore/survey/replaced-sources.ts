@@ -1,13 +1,13 @@
-import { ignoreError } from '../../../core/errors.ts';
-import { formatIsoSeconds } from '../../../core/names.ts';
-import { OutsideLog } from '../../../core/restore/points.ts';
-import { getSourceIds, isReplacementRecorded } from '../../../core/restore/source-ids.ts';
-import type { Manifest } from '../../../core/sets/manifest.ts';
-import { type PositionDrop, SOURCE_COUNTER } from '../../../core/sets/rollback.ts';
-import { SourceUnusable } from '../../../core/snapshots/rds.ts';
-import { formatRdsAddress } from '../../../core/snapshots/snapshots.ts';
-import { readRestoreLog } from '../../../vault/sets/backup-guard.ts';
-import { readReplacementsAfter } from '../../../vault/sets/rollbacks.ts';
+import { ignoreError } from '#core/errors.ts';
+import { formatIsoSeconds } from '#core/names.ts';
+import { OutsideLog } from '#core/restore/points.ts';
+import { getSourceIds, isReplacementRecorded } from '#core/restore/source-ids.ts';
+import type { Manifest } from '#core/sets/manifest.ts';
+import { type PositionDrop, SOURCE_COUNTER } from '#core/sets/rollback.ts';
+import { SourceUnusable } from '#core/snapshots/rds.ts';
+import { formatRdsAddress } from '#core/snapshots/snapshots.ts';
+import { readRestoreLog } from '#vault/sets/backup-guard.ts';
+import { readReplacementsAfter } from '#vault/sets/rollbacks.ts';
 import type { SnapshotSource } from '../../backup/snapshot-sources.ts';
 import type { Context } from '../../shared/context.ts';
 
@@ -68,7 +68,7 @@ export async function checkSourceInUseAt(
 
 /** The id of the database that has the source's name, or else of the deleted one whose retained log that name leads to. */
 async function fetchResourceId(ctx: Context, source: SnapshotSource): Promise<string | undefined> {
-  const { openSnapshotRestorer, fetchRdsRestoreWindow } = await import('../../../aws/snapshots/open.ts');
+  const { openSnapshotRestorer, fetchRdsRestoreWindow } = await import('#aws/snapshots/open.ts');
   const region = ctx.config.aws?.region;
   const found = await openSnapshotRestorer(region).find({ beside: source.id, snapshot: source });
   if (found !== undefined) return found.resourceId;

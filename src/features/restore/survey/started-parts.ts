@@ -1,5 +1,5 @@
-import { listNotStarted, mayHaveSuccessor } from '../../../core/sets/generations.ts';
-import { findNewestManifest } from '../../../vault/sets/newest.ts';
+import { listNotStarted, mayHaveSuccessor } from '#core/sets/generations.ts';
+import { findNewestManifest } from '#vault/sets/newest.ts';
 import type { Context } from '../../shared/context.ts';
 import { readUnlessVaultLost } from '../shared/unread.ts';
 import type { ConfiguredPart } from './parts.ts';

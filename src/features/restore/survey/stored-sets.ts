@@ -1,24 +1,24 @@
-import { getKindOfArtifact } from '../../../core/kinds/kinds.ts';
-import { type ComponentName, parseSetSeq } from '../../../core/names.ts';
-import type { Decided } from '../../../core/restore/choose-states.ts';
-import { listFaults } from '../../../core/restore/faults.ts';
-import type { Part, State } from '../../../core/restore/fit.ts';
+import { getKindOfArtifact } from '#core/kinds/kinds.ts';
+import { type ComponentName, parseSetSeq } from '#core/names.ts';
+import type { Decided } from '#core/restore/choose-states.ts';
+import { listFaults } from '#core/restore/faults.ts';
+import type { Part, State } from '#core/restore/fit.ts';
 import {
   type AcceptableHazard,
   type ChooseSetOptions,
   describeDamage,
   type Verdict,
   weighSets,
-} from '../../../core/restore/objections.ts';
-import type { RdsLocation } from '../../../core/restore/other-region.ts';
-import type { Reliance } from '../../../core/restore/reliance.ts';
-import { isExemptFromAgeLimit } from '../../../core/restore/set-age.ts';
-import type { Invariant } from '../../../core/sets/positions.ts';
-import type { EndReceipt } from '../../../core/sets/receipts.ts';
-import { mapConcurrent } from '../../../io/async/map-concurrent.ts';
-import { listRestartProblems } from '../../../vault/checks/restart.ts';
-import { toRecordedPosition } from '../../../vault/logs/manifests.ts';
-import type { Backup } from '../../../vault/sets/catalogue.ts';
+} from '#core/restore/objections.ts';
+import type { RdsLocation } from '#core/restore/other-region.ts';
+import type { Reliance } from '#core/restore/reliance.ts';
+import { isExemptFromAgeLimit } from '#core/restore/set-age.ts';
+import type { Invariant } from '#core/sets/positions.ts';
+import type { EndReceipt } from '#core/sets/receipts.ts';
+import { mapConcurrent } from '#io/async/map-concurrent.ts';
+import { listRestartProblems } from '#vault/checks/restart.ts';
+import { toRecordedPosition } from '#vault/logs/manifests.ts';
+import type { Backup } from '#vault/sets/catalogue.ts';
 import { type BackupWindow, openBackupWindow } from './backup-window.ts';
 import { type CandidateOptions, getWantedTime, openCandidates } from './candidates.ts';
 

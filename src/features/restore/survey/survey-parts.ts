@@ -1,18 +1,14 @@
-import { defineError, LedgerholdError } from '../../../core/errors.ts';
-import type { Part } from '../../../core/restore/fit.ts';
-import { findRelianceOfDecisions } from '../../../core/restore/reliance.ts';
+import { defineError, LedgerholdError } from '#core/errors.ts';
+import type { Part } from '#core/restore/fit.ts';
+import { findRelianceOfDecisions } from '#core/restore/reliance.ts';
 import {
   listComponentRestores,
   listPassedConsistencyCheckTimes,
   type RestoreEntry,
-} from '../../../core/restore/restore-log.ts';
-import { mapConcurrent } from '../../../io/async/map-concurrent.ts';
-import {
-  PROMOTION_PRECISION_MS,
-  type Promotion,
-  queryPromotionTimes,
-} from '../../../io/postgres/replication/promotion.ts';
-import { readRestoredOrTrustedEntries } from '../../../vault/records/restores.ts';
+} from '#core/restore/restore-log.ts';
+import { mapConcurrent } from '#io/async/map-concurrent.ts';
+import { PROMOTION_PRECISION_MS, type Promotion, queryPromotionTimes } from '#io/postgres/replication/promotion.ts';
+import { readRestoredOrTrustedEntries } from '#vault/records/restores.ts';
 import type { Context } from '../../shared/context.ts';
 import type { PreparedNode } from '../../shared/nodes.ts';
 import { listCompletedRestores } from '../shared/marks.ts';

@@ -1,10 +1,10 @@
-import { formatIsoSeconds } from '../../../core/names.ts';
-import { type Point, SOURCE_MARGIN_SECONDS } from '../../../core/restore/points.ts';
-import { compareSurvivor, findNewestEventTime } from '../../../core/restore/survivors.ts';
-import { getReadingIfKnown, type Invariant, type KnownReading } from '../../../core/sets/positions.ts';
-import { memoize } from '../../../io/async/memoize.ts';
-import { formatSourceWithoutCredentials, type PostgresSource } from '../../../io/postgres/connection.ts';
-import { readRecoveryStatus } from '../../../io/postgres/wal/restored.ts';
+import { formatIsoSeconds } from '#core/names.ts';
+import { type Point, SOURCE_MARGIN_SECONDS } from '#core/restore/points.ts';
+import { compareSurvivor, findNewestEventTime } from '#core/restore/survivors.ts';
+import { getReadingIfKnown, type Invariant, type KnownReading } from '#core/sets/positions.ts';
+import { memoize } from '#io/async/memoize.ts';
+import { formatSourceWithoutCredentials, type PostgresSource } from '#io/postgres/connection.ts';
+import { readRecoveryStatus } from '#io/postgres/wal/restored.ts';
 import type { Context } from '../../shared/context.ts';
 import { openDatabase } from '../../shared/databases/database-readers.ts';
 import type { PointOptions } from '../contracts/logs.ts';

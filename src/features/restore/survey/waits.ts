@@ -1,10 +1,10 @@
-import type { DatabaseReader } from '../../../core/aws/probe.ts';
-import { readOrElse } from '../../../core/errors.ts';
-import type { NetworkPlan } from '../../../core/restore/network-plan.ts';
-import { computeCatchUpProgress, type WaitProgress } from '../../../core/restore/waits.ts';
-import { pause } from '../../../local/timers.ts';
-import type { Wait } from '../../../protocols/protocol.ts';
-import { getProtocol } from '../../../protocols/registry.ts';
+import type { DatabaseReader } from '#core/aws/probe.ts';
+import { readOrElse } from '#core/errors.ts';
+import type { NetworkPlan } from '#core/restore/network-plan.ts';
+import { computeCatchUpProgress, type WaitProgress } from '#core/restore/waits.ts';
+import { pause } from '#local/timers.ts';
+import type { Wait } from '#protocols/protocol.ts';
+import { getProtocol } from '#protocols/registry.ts';
 import type { Context } from '../../shared/context.ts';
 import type { ConfiguredPart } from './parts.ts';
 

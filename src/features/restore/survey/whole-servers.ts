@@ -1,7 +1,7 @@
-import { CONFIRMED_AS_CONVERTED, RENAMING } from '../../../core/restore/notes/databases.ts';
-import type { RunNotes } from '../../../core/restore/notes/notes.ts';
-import type { RestorePlan } from '../../../core/restore/plan.ts';
-import { listRdsTargets, type RdsTarget } from '../../../core/restore/rds.ts';
+import { CONFIRMED_AS_CONVERTED, RENAMING } from '#core/restore/notes/databases.ts';
+import type { RunNotes } from '#core/restore/notes/notes.ts';
+import type { RestorePlan } from '#core/restore/plan.ts';
+import { listRdsTargets, type RdsTarget } from '#core/restore/rds.ts';
 import type { Context } from '../../shared/context.ts';
 import { findInRds, toRdsComponent } from '../../shared/databases/rds-database.ts';
 import type { RunState } from '../contracts/recovery.ts';

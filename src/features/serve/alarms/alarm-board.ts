@@ -1,8 +1,8 @@
 import pLimit from 'p-limit';
-import { ALARMS, getRunbookPath, isServeAlarm, type ServeAlarm } from '../../../core/alarms/alarms.ts';
-import { getErrorMessage, LedgerholdError } from '../../../core/errors.ts';
-import { escapeInvisible } from '../../../core/text/printable.ts';
-import type { ValueStore } from '../../../local/state/json-store.ts';
+import { ALARMS, getRunbookPath, isServeAlarm, type ServeAlarm } from '#core/alarms/alarms.ts';
+import { getErrorMessage, LedgerholdError } from '#core/errors.ts';
+import { escapeInvisible } from '#core/text/printable.ts';
+import type { ValueStore } from '#local/state/json-store.ts';
 import type { Notification } from '../notifications/channel.ts';
 import { createDispatcher, type DispatcherPorts, type NotificationBacklog } from '../notifications/dispatcher.ts';
 

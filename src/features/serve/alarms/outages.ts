@@ -1,11 +1,11 @@
-import type { Assessment, HealthFinding } from '../../../core/checks/findings.ts';
-import { GRACE_MS, isPassingError } from '../../../core/checks/grace.ts';
-import { isOutage } from '../../../core/checks/results.ts';
-import type { Clock } from '../../../core/ports.ts';
-import { VaultUnavailable } from '../../../core/vault.ts';
-import { succeeds } from '../../../io/async/succeeds.ts';
-import type { ValueStore } from '../../../local/state/json-store.ts';
-import { MAINTENANCE_CHECK } from '../../../vault/checks/maintenance.ts';
+import type { Assessment, HealthFinding } from '#core/checks/findings.ts';
+import { GRACE_MS, isPassingError } from '#core/checks/grace.ts';
+import { isOutage } from '#core/checks/results.ts';
+import type { Clock } from '#core/ports.ts';
+import { VaultUnavailable } from '#core/vault.ts';
+import { succeeds } from '#io/async/succeeds.ts';
+import type { ValueStore } from '#local/state/json-store.ts';
+import { MAINTENANCE_CHECK } from '#vault/checks/maintenance.ts';
 import type { AlarmBoard } from './alarm-board.ts';
 
 /** What the next process cannot learn from a vault that is down. In epoch milliseconds. */

@@ -1,8 +1,8 @@
-import { type Audit, listOpenLosses } from '../../../core/audit/audit.ts';
-import { LedgerholdError, runBestEffort } from '../../../core/errors.ts';
-import { withoutV8NewSpaceGrowth } from '../../../io/system/new-space.ts';
-import { withHangingDiskGuard } from '../../../local/disk/hanging-disk.ts';
-import { AUDIT_INTERVAL_MS, recordAudit } from '../../../vault/audit/schedule.ts';
+import { type Audit, listOpenLosses } from '#core/audit/audit.ts';
+import { LedgerholdError, runBestEffort } from '#core/errors.ts';
+import { withoutV8NewSpaceGrowth } from '#io/system/new-space.ts';
+import { withHangingDiskGuard } from '#local/disk/hanging-disk.ts';
+import { AUDIT_INTERVAL_MS, recordAudit } from '#vault/audit/schedule.ts';
 import { openSigner } from '../../shared/config.ts';
 import { type AuditedVault, openAuditedVaults } from '../../shared/inventory/losses.ts';
 import { logWarning } from '../../shared/log.ts';

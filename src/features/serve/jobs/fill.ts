@@ -1,5 +1,5 @@
-import { isHolderProcessCertainlyDead, isHolderVisible } from '../../../local/holder.ts';
-import { FillUnfinished } from '../../../vault/catch-up/fill-log.ts';
+import { isHolderProcessCertainlyDead, isHolderVisible } from '#local/holder.ts';
+import { FillUnfinished } from '#vault/catch-up/fill-log.ts';
 import { finishOpenFill } from '../../restore/apply/catch-up.ts';
 import { findOpenFill } from '../../restore/records/fills.ts';
 import { createSlowFillWarning } from '../../restore/run/fill.ts';

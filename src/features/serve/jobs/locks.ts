@@ -1,6 +1,6 @@
-import { LedgerholdError, runBestEffort } from '../../../core/errors.ts';
-import { describeUnlocked, getRenewalIntervalMs } from '../../../core/storage/object-lock.ts';
-import { formatCount } from '../../../core/text/format-count.ts';
+import { LedgerholdError, runBestEffort } from '#core/errors.ts';
+import { describeUnlocked, getRenewalIntervalMs } from '#core/storage/object-lock.ts';
+import { formatCount } from '#core/text/format-count.ts';
 import {
   listRenewedVaults,
   openRenewalStates,

@@ -1,4 +1,4 @@
-import { runBestEffort } from '../../../core/errors.ts';
+import { runBestEffort } from '#core/errors.ts';
 import { createStateStore } from '../../shared/state.ts';
 import { formatVaultLocation } from '../../shared/vaults.ts';
 import type { ServeContext } from '../context.ts';

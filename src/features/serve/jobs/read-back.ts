@@ -1,17 +1,12 @@
-import { isChainNode } from '../../../config/order.ts';
-import { DEFAULT_READ_BACK_BYTES_PER_DAY } from '../../../core/evidence/due.ts';
-import { assertStoreOfNetwork } from '../../../core/storage/foreign-vault.ts';
-import { formatBytes } from '../../../core/text/format-bytes.ts';
-import { VaultUnavailable } from '../../../core/vault.ts';
-import { withHangingDiskGuard } from '../../../local/disk/hanging-disk.ts';
-import { readVaultFormat } from '../../../vault/logs/format.ts';
-import { resolveTrustedKeys } from '../../../vault/logs/trust.ts';
-import {
-  type ReadBackReport,
-  type ReadBackRequest,
-  readBackNode,
-  toFailedReport,
-} from '../../../vault/read-back/read-back.ts';
+import { isChainNode } from '#config/order.ts';
+import { DEFAULT_READ_BACK_BYTES_PER_DAY } from '#core/evidence/due.ts';
+import { assertStoreOfNetwork } from '#core/storage/foreign-vault.ts';
+import { formatBytes } from '#core/text/format-bytes.ts';
+import { VaultUnavailable } from '#core/vault.ts';
+import { withHangingDiskGuard } from '#local/disk/hanging-disk.ts';
+import { readVaultFormat } from '#vault/logs/format.ts';
+import { resolveTrustedKeys } from '#vault/logs/trust.ts';
+import { type ReadBackReport, type ReadBackRequest, readBackNode, toFailedReport } from '#vault/read-back/read-back.ts';
 import { getNodeOutlook } from '../../backup/outlook.ts';
 import { BackupDamaged } from '../../prune/outcome.ts';
 import { openSigner, selectNamedOrEnabledNodes } from '../../shared/config.ts';

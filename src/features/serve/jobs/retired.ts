@@ -1,9 +1,9 @@
-import { isSecondVaultCopiedOnAws } from '../../../config/from-aws.ts';
-import { LedgerholdError } from '../../../core/errors.ts';
-import { DAY_MS } from '../../../core/time/day.ts';
-import type { NodeLog } from '../../../vault/audit/backups.ts';
-import { CopyDamaged, CopyRefused } from '../../../vault/copies/copy-vault.ts';
-import { toRetentionResults } from '../../../vault/retention/results.ts';
+import { isSecondVaultCopiedOnAws } from '#config/from-aws.ts';
+import { LedgerholdError } from '#core/errors.ts';
+import { DAY_MS } from '#core/time/day.ts';
+import type { NodeLog } from '#vault/audit/backups.ts';
+import { CopyDamaged, CopyRefused } from '#vault/copies/copy-vault.ts';
+import { toRetentionResults } from '#vault/retention/results.ts';
 import { prepareNodeRetention } from '../../prune/retention.ts';
 import { tryRecordResults } from '../../shared/evidence/evidence.ts';
 import { openPhysicalBackupJanitor } from '../../shared/inventory/janitors.ts';

@@ -1,5 +1,5 @@
-import { runBestEffort } from '../../../core/errors.ts';
-import { isSameVault } from '../../../core/vault.ts';
+import { runBestEffort } from '#core/errors.ts';
+import { isSameVault } from '#core/vault.ts';
 import { selectNamedOrEnabledNodes } from '../../shared/config.ts';
 import { logWarning } from '../../shared/log.ts';
 import { createStateStore } from '../../shared/state.ts';

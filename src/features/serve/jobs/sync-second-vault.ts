@@ -1,18 +1,18 @@
-import type { VaultLocation } from '../../../config/schema.ts';
-import { LedgerholdError } from '../../../core/errors.ts';
-import { formatBytes } from '../../../core/text/format-bytes.ts';
-import { formatCount } from '../../../core/text/format-count.ts';
-import { ColdObject, type Vault } from '../../../core/vault.ts';
-import { withHangingDiskGuard } from '../../../local/disk/hanging-disk.ts';
-import { isVaultDiskFullError, withReserveReleaseOnDiskFull } from '../../../local/disk/reserve.ts';
+import type { VaultLocation } from '#config/schema.ts';
+import { LedgerholdError } from '#core/errors.ts';
+import { formatBytes } from '#core/text/format-bytes.ts';
+import { formatCount } from '#core/text/format-count.ts';
+import { ColdObject, type Vault } from '#core/vault.ts';
+import { withHangingDiskGuard } from '#local/disk/hanging-disk.ts';
+import { isVaultDiskFullError, withReserveReleaseOnDiskFull } from '#local/disk/reserve.ts';
 import {
   CopyDamaged,
   CopyRefused,
   copyMissingVaultObjects,
   type NodeFailureHandler,
-} from '../../../vault/copies/copy-vault.ts';
-import { listVaultSubfolderNames } from '../../../vault/logs/manifests.ts';
-import { VaultOutdated } from '../../../vault/members/compare-logs.ts';
+} from '#vault/copies/copy-vault.ts';
+import { listVaultSubfolderNames } from '#vault/logs/manifests.ts';
+import { VaultOutdated } from '#vault/members/compare-logs.ts';
 import { expireBackupsInSecondVault, type SecondVaultScope } from '../../prune/retention.ts';
 import { mayDeleteCopies } from '../../prune/second-vault.ts';
 import { findOpenFill } from '../../restore/records/fills.ts';

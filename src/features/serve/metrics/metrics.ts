@@ -1,7 +1,7 @@
 import { Counter, Gauge, Registry } from 'prom-client';
-import { ALARMS } from '../../../core/alarms/alarms.ts';
-import { type Assessment, type NodeVerdict, Recovery, State } from '../../../core/checks/findings.ts';
-import type { Clock } from '../../../core/ports.ts';
+import { ALARMS } from '#core/alarms/alarms.ts';
+import { type Assessment, type NodeVerdict, Recovery, State } from '#core/checks/findings.ts';
+import type { Clock } from '#core/ports.ts';
 import type { AlarmBoard } from '../alarms/alarm-board.ts';
 import type { ServePorts } from '../scheduler/ports.ts';
 import type { SlotSteps } from '../slots/slot-work.ts';

@@ -1,5 +1,5 @@
-import type { AlarmLevel, ServeAlarm } from '../../../core/alarms/alarms.ts';
-import { defineError } from '../../../core/errors.ts';
+import type { AlarmLevel, ServeAlarm } from '#core/alarms/alarms.ts';
+import { defineError } from '#core/errors.ts';
 
 /** A notification for people or their tools. Fields may be added, but never changed or removed. */
 export interface Notification {

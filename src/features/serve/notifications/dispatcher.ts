@@ -1,9 +1,9 @@
 import pLimit from 'p-limit';
 import * as z from 'zod';
-import { isServeAlarm } from '../../../core/alarms/alarms.ts';
-import { getErrorMessage, LedgerholdError, readOrElse } from '../../../core/errors.ts';
-import type { Clock } from '../../../core/ports.ts';
-import type { ValueStore } from '../../../local/state/json-store.ts';
+import { isServeAlarm } from '#core/alarms/alarms.ts';
+import { getErrorMessage, LedgerholdError, readOrElse } from '#core/errors.ts';
+import type { Clock } from '#core/ports.ts';
+import type { ValueStore } from '#local/state/json-store.ts';
 import { type Channel, type Notification, NotificationFailed, NotificationRefused } from './channel.ts';
 
 /** How long a process waits before it sends a failed notification again. */

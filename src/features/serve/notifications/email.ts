@@ -1,8 +1,8 @@
 import { hostname } from 'node:os';
 import type { NodemailerError } from 'nodemailer';
-import type { Smtp } from '../../../config/sections/smtp.ts';
-import { getErrorMessage } from '../../../core/errors.ts';
-import { withTimeLimit } from '../../../io/async/time-limit.ts';
+import type { Smtp } from '#config/sections/smtp.ts';
+import { getErrorMessage } from '#core/errors.ts';
+import { withTimeLimit } from '#io/async/time-limit.ts';
 import { NotificationFailed, NotificationRefused } from './channel.ts';
 import { toEmail } from './formats.ts';
 import type { Receiver } from './notify.ts';

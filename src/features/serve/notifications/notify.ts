@@ -1,14 +1,14 @@
 import { spawn } from 'node:child_process';
 import { createHmac } from 'node:crypto';
 import { addAbortListener } from 'node:events';
-import { LedgerholdError } from '../../../core/errors.ts';
-import type { Clock } from '../../../core/ports.ts';
-import { markPushback, type Pushback, readPushback } from '../../../io/async/pushback.ts';
-import { withRetry } from '../../../io/async/retry.ts';
-import { diagnoseGatewayAnswer } from '../../../io/http/gateway.ts';
-import type { Http, HttpCall } from '../../../io/http/http.ts';
-import { RequestTimedOut } from '../../../io/http/http-errors.ts';
-import { startAbortTimer } from '../../../local/timers.ts';
+import { LedgerholdError } from '#core/errors.ts';
+import type { Clock } from '#core/ports.ts';
+import { markPushback, type Pushback, readPushback } from '#io/async/pushback.ts';
+import { withRetry } from '#io/async/retry.ts';
+import { diagnoseGatewayAnswer } from '#io/http/gateway.ts';
+import type { Http, HttpCall } from '#io/http/http.ts';
+import { RequestTimedOut } from '#io/http/http-errors.ts';
+import { startAbortTimer } from '#local/timers.ts';
 import { type Channel, type Delivery, NotificationFailed, NotificationRefused } from './channel.ts';
 import type { Message } from './formats.ts';
 

@@ -1,9 +1,9 @@
-import { readSecret } from '../../../config/secrets.ts';
-import { sha256 } from '../../../io/crypto/digest.ts';
-import { createGuardedHttp } from '../../../io/http/http.ts';
-import { createOriginAllowlist } from '../../../io/http/http-guard.ts';
-import { pause } from '../../../local/timers.ts';
-import { type Secret, ServiceUrl } from '../../../protocols/schema/values.ts';
+import { readSecret } from '#config/secrets.ts';
+import { sha256 } from '#io/crypto/digest.ts';
+import { createGuardedHttp } from '#io/http/http.ts';
+import { createOriginAllowlist } from '#io/http/http-guard.ts';
+import { pause } from '#local/timers.ts';
+import { type Secret, ServiceUrl } from '#protocols/schema/values.ts';
 import type { Context } from '../../shared/context.ts';
 import { resolveProgramPath } from '../../shared/system/paths.ts';
 import { NotificationRefused } from './channel.ts';

@@ -1,6 +1,6 @@
 import * as z from 'zod';
-import { getStackName } from '../../../core/aws/deployed-names.ts';
-import { LedgerholdError } from '../../../core/errors.ts';
+import { getStackName } from '#core/aws/deployed-names.ts';
+import { LedgerholdError } from '#core/errors.ts';
 import { describeConfig } from '../../shared/config.ts';
 import type { Context } from '../../shared/context.ts';
 import { describeError } from '../../shared/errors/describe-error.ts';

@@ -1,5 +1,5 @@
-import type { MessageTest, Subscription } from '../../../core/checks/messages.ts';
-import { quoteShellArg } from '../../../core/text/shell-quote.ts';
+import type { MessageTest, Subscription } from '#core/checks/messages.ts';
+import { quoteShellArg } from '#core/text/shell-quote.ts';
 import type { Context } from '../../shared/context.ts';
 import { UsageError } from '../../shared/usage-error.ts';
 import { NotificationFailed, NotificationRefused } from './channel.ts';
@@ -13,7 +13,7 @@ export async function sendTestThroughStack(ctx: Context, stack: string, only?: s
   if (aws === undefined) throw new UsageError(`the config of ${stack} has no \`aws\``, 'Deploy the stack again.');
 
   ctx.report({ type: 'progress', message: `asking the watchdog of ${stack} to send a test message` });
-  const { requestTestMessage } = await import('../../../aws/deployment/watchdog.ts');
+  const { requestTestMessage } = await import('#aws/deployment/watchdog.ts');
   const test = await requestTestMessage({ stack, region: aws.region, network, sender: ctx.actor });
 
   const reason = 'only alarms reach it, and a test raises none: see docs/aws/watch.md#test-the-route';

@@ -1,6 +1,6 @@
-import type { Assessment } from '../../../core/checks/findings.ts';
-import { toSlot } from '../../../core/time/schedule.ts';
-import { settlesWithin } from '../../../io/async/time-limit.ts';
+import type { Assessment } from '#core/checks/findings.ts';
+import { toSlot } from '#core/time/schedule.ts';
+import { settlesWithin } from '#io/async/time-limit.ts';
 import { isCopyMissing } from '../../checks/vault/copies.ts';
 import { type CopyRequest, updateSecondVault } from '../slots/slot-work.ts';
 import { type RunQueue } from '../slots/turns.ts';

@@ -1,4 +1,4 @@
-import { settlesWithin } from '../../../io/async/time-limit.ts';
+import { settlesWithin } from '#io/async/time-limit.ts';
 import type { ServePorts } from './ports.ts';
 import { createRepeatableEvent } from './waiting.ts';
 

@@ -1,5 +1,5 @@
-import type { Assessment } from '../../../core/checks/findings.ts';
-import { settlesWithin } from '../../../io/async/time-limit.ts';
+import type { Assessment } from '#core/checks/findings.ts';
+import { settlesWithin } from '#io/async/time-limit.ts';
 import { pingIfAllIsWell, refreshAlarms } from '../alarms/monitor.ts';
 import { type RunQueue } from '../slots/turns.ts';
 import type { ServePorts } from './ports.ts';

@@ -1,6 +1,6 @@
-import { isUnanswered } from '../../../core/sets/unanswered.ts';
-import { isInFuture } from '../../../core/time/future.ts';
-import { toSlot } from '../../../core/time/schedule.ts';
+import { isUnanswered } from '#core/sets/unanswered.ts';
+import { isInFuture } from '#core/time/future.ts';
+import { toSlot } from '#core/time/schedule.ts';
 import { chooseWorkSlot, readCurrentSchedule, type ServedNode } from '../slots/node-schedule.ts';
 import {
   isPostponed,

@@ -1,6 +1,6 @@
-import type { Assessment } from '../../../core/checks/findings.ts';
-import { settlesWithin } from '../../../io/async/time-limit.ts';
-import { CopyDamaged, CopyRefused } from '../../../vault/copies/copy-vault.ts';
+import type { Assessment } from '#core/checks/findings.ts';
+import { settlesWithin } from '#io/async/time-limit.ts';
+import { CopyDamaged, CopyRefused } from '#vault/copies/copy-vault.ts';
 import { pingIfAllIsWell, refreshAlarms } from '../alarms/monitor.ts';
 import type { ServedNode } from '../slots/node-schedule.ts';
 import {

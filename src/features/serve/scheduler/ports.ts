@@ -1,4 +1,4 @@
-import type { Clock } from '../../../core/ports.ts';
+import type { Clock } from '#core/ports.ts';
 import type { MonitorPorts } from '../alarms/monitor.ts';
 import type { MembersJob } from '../jobs/delivery.ts';
 import type { DeliveryWatch } from '../jobs/delivery-watch.ts';

@@ -1,4 +1,4 @@
-import { settlesWithin } from '../../../io/async/time-limit.ts';
+import { settlesWithin } from '#io/async/time-limit.ts';
 import type { AlarmBoard } from '../alarms/alarm-board.ts';
 import { type MonitorPorts, refreshAlarms } from '../alarms/monitor.ts';
 

@@ -1,5 +1,5 @@
-import { isInFuture } from '../../../core/time/future.ts';
-import { toSlot } from '../../../core/time/schedule.ts';
+import { isInFuture } from '#core/time/future.ts';
+import { toSlot } from '#core/time/schedule.ts';
 import type { RunResult } from './slot-work.ts';
 
 /**

@@ -1,20 +1,20 @@
-import type { SetNode } from '../../../config/nodes.ts';
-import { isUnderWay, type Maintenance } from '../../../core/alarms/maintenance.ts';
-import { describeChangesSinceBackup, getBackupInventory, isKnown } from '../../../core/rotation/inventory.ts';
-import { type BackupNeed, chooseBackupNeed, isExtraBackup, listBackupNeeds } from '../../../core/sets/extra-backup.ts';
-import type { Manifest } from '../../../core/sets/manifest.ts';
-import { isUnanswered } from '../../../core/sets/unanswered.ts';
-import { createCache } from '../../../io/async/cache.ts';
-import { withTimeLimit } from '../../../io/async/time-limit.ts';
-import { isHolderProcessCertainlyDead } from '../../../local/holder.ts';
-import { getSetLedger } from '../../../protocols/registry.ts';
+import type { SetNode } from '#config/nodes.ts';
+import { isUnderWay, type Maintenance } from '#core/alarms/maintenance.ts';
+import { describeChangesSinceBackup, getBackupInventory, isKnown } from '#core/rotation/inventory.ts';
+import { type BackupNeed, chooseBackupNeed, isExtraBackup, listBackupNeeds } from '#core/sets/extra-backup.ts';
+import type { Manifest } from '#core/sets/manifest.ts';
+import { isUnanswered } from '#core/sets/unanswered.ts';
+import { createCache } from '#io/async/cache.ts';
+import { withTimeLimit } from '#io/async/time-limit.ts';
+import { isHolderProcessCertainlyDead } from '#local/holder.ts';
+import { getSetLedger } from '#protocols/registry.ts';
 import {
   type ComparedBackup,
   type ConfiguredSources,
   compareBackup,
   readBackupAttempts,
-} from '../../../vault/sets/extra-backup.ts';
-import { findNewestManifest } from '../../../vault/sets/newest.ts';
+} from '#vault/sets/extra-backup.ts';
+import { findNewestManifest } from '#vault/sets/newest.ts';
 import { listAllSourceAddresses } from '../../backup/source-addresses.ts';
 import { queryLiveInventories } from '../../restore/survey/inventories.ts';
 import { createNodePorts } from '../../shared/ledgers/ledger-ports.ts';

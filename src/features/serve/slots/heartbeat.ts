@@ -1,7 +1,7 @@
-import { listChainCompanionNodes } from '../../../config/chain/payloads.ts';
-import { getIntervalSeconds } from '../../../config/sets/every.ts';
-import { isServiceRunning, isTimerRecurring } from '../../../core/time/heartbeat.ts';
-import { createLeaseHolderId } from '../../../local/holder.ts';
+import { listChainCompanionNodes } from '#config/chain/payloads.ts';
+import { getIntervalSeconds } from '#config/sets/every.ts';
+import { isServiceRunning, isTimerRecurring } from '#core/time/heartbeat.ts';
+import { createLeaseHolderId } from '#local/holder.ts';
 import type { Context } from '../../shared/context.ts';
 import { logWarning } from '../../shared/log.ts';
 import {

@@ -1,7 +1,7 @@
-import { getErrorMessage } from '../../../core/errors.ts';
-import type { ExtraCause } from '../../../core/sets/extra-backup.ts';
-import { isInFuture } from '../../../core/time/future.ts';
-import type { Schedule } from '../../../core/time/schedule.ts';
+import { getErrorMessage } from '#core/errors.ts';
+import type { ExtraCause } from '#core/sets/extra-backup.ts';
+import { isInFuture } from '#core/time/future.ts';
+import type { Schedule } from '#core/time/schedule.ts';
 import type { FailureRecorder } from '../failures.ts';
 
 /** The schedule that currently applies to a node. */

@@ -1,8 +1,8 @@
 import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { defineCaptureFailure } from '../../../core/sets/receipts.ts';
-import { ignoreMissingFile } from '../../../io/system/file-errors.ts';
-import { matchOwnerOfParent, writeInStateFolder } from '../../../local/state/state-folder.ts';
+import { defineCaptureFailure } from '#core/sets/receipts.ts';
+import { ignoreMissingFile } from '#io/system/file-errors.ts';
+import { matchOwnerOfParent, writeInStateFolder } from '#local/state/state-folder.ts';
 
 /** The run and one retry. */
 const MAX_STOPS = 2;

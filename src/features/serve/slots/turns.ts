@@ -1,7 +1,7 @@
 import pLimit from 'p-limit';
-import type { Clock } from '../../../core/ports.ts';
-import { getTurnSeconds, RUN_CONCURRENCY } from '../../../core/time/schedule-fit.ts';
-import { type Pause, settlesWithin } from '../../../io/async/time-limit.ts';
+import type { Clock } from '#core/ports.ts';
+import { getTurnSeconds, RUN_CONCURRENCY } from '#core/time/schedule-fit.ts';
+import { type Pause, settlesWithin } from '#io/async/time-limit.ts';
 import type { ServedNode } from './node-schedule.ts';
 
 /** The least time for which a source waits for its readers. */

@@ -1,9 +1,9 @@
-import { ComponentName } from '../../../core/names.ts';
-import { splitPostgresHosts } from '../../../core/parsing/normalize-url.ts';
-import { parseConnection } from '../../../io/postgres/connection.ts';
-import type { Installation } from '../../../protocols/canton/installation.ts';
-import { createDirectReader } from '../../../protocols/readers/database-reader.ts';
-import { splice } from '../../../protocols/splice/splice.ts';
+import { ComponentName } from '#core/names.ts';
+import { splitPostgresHosts } from '#core/parsing/normalize-url.ts';
+import { parseConnection } from '#io/postgres/connection.ts';
+import type { Installation } from '#protocols/canton/installation.ts';
+import { createDirectReader } from '#protocols/readers/database-reader.ts';
+import { splice } from '#protocols/splice/splice.ts';
 import { createHttpCalls } from '../../shared/ledgers/ledger-ports.ts';
 import { readLiveInstallation } from '../splice-installations.ts';
 import { type DiscoveredDatabase, findDatabases, setPassword } from './databases.ts';

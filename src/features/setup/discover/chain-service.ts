@@ -1,9 +1,9 @@
 import { existsSync, statSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
-import { readOrElse } from '../../../core/errors.ts';
-import type { ComposeProject } from '../../../core/restore/compose-call.ts';
-import { quoteShellArg } from '../../../core/text/shell-quote.ts';
-import { mapConcurrent } from '../../../io/async/map-concurrent.ts';
+import { readOrElse } from '#core/errors.ts';
+import type { ComposeProject } from '#core/restore/compose-call.ts';
+import { quoteShellArg } from '#core/text/shell-quote.ts';
+import { mapConcurrent } from '#io/async/map-concurrent.ts';
 import {
   type ComposeModel,
   type ComposeService,

@@ -1,12 +1,12 @@
 import { existsSync, statSync } from 'node:fs';
 import { join, posix } from 'node:path';
-import { readOrElse, tryRead } from '../../../core/errors.ts';
-import type { ClientContainer } from '../../../core/restore/client-container.ts';
-import type { ComposeProject } from '../../../core/restore/compose-call.ts';
-import type { Client } from '../../../protocols/ethereum/clients.ts';
-import { deriveNodeId } from '../../../protocols/ethereum/nodes/node-id.ts';
-import { CLIENT_COMMANDS } from '../../../protocols/ethereum/restore/client-commands.ts';
-import { isWithin } from '../../../protocols/ethereum/restore/mounts.ts';
+import { readOrElse, tryRead } from '#core/errors.ts';
+import type { ClientContainer } from '#core/restore/client-container.ts';
+import type { ComposeProject } from '#core/restore/compose-call.ts';
+import type { Client } from '#protocols/ethereum/clients.ts';
+import { deriveNodeId } from '#protocols/ethereum/nodes/node-id.ts';
+import { CLIENT_COMMANDS } from '#protocols/ethereum/restore/client-commands.ts';
+import { isWithin } from '#protocols/ethereum/restore/mounts.ts';
 import {
   adviseMount,
   type ComposeModel,

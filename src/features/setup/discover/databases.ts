@@ -1,22 +1,22 @@
-import { LedgerholdError } from '../../../core/errors.ts';
-import { BadPostgresSource } from '../../../core/parsing/postgres-source.ts';
-import { encodeUrlPassword, parseConnection } from '../../../io/postgres/connection.ts';
-import { DatabaseNotReadable, DatabaseUnavailable, LoginRefused, WrongPassword } from '../../../io/postgres/errors.ts';
-import { isDatabaseRefused } from '../../../io/postgres/failures.ts';
-import { quoteIdentifier } from '../../../io/postgres/quote.ts';
-import { beginReadOnlySnapshotTransaction, createLiveFactsQuerier } from '../../../io/postgres/sessions/query-facts.ts';
-import { openSession } from '../../../io/postgres/sessions/session.ts';
-import type { Session, SqlRow } from '../../../io/postgres/sessions/session-port.ts';
-import { assertNotReplica } from '../../../io/postgres/sessions/snapshot.ts';
-import { listUnreadableObjects } from '../../../io/postgres/sessions/unreadable.ts';
-import { mayNeedBackup, SUCCESSOR_ADVICE, TAKE_OR_IGNORE } from '../../../protocols/canton/other-databases.ts';
+import { LedgerholdError } from '#core/errors.ts';
+import { BadPostgresSource } from '#core/parsing/postgres-source.ts';
+import { encodeUrlPassword, parseConnection } from '#io/postgres/connection.ts';
+import { DatabaseNotReadable, DatabaseUnavailable, LoginRefused, WrongPassword } from '#io/postgres/errors.ts';
+import { isDatabaseRefused } from '#io/postgres/failures.ts';
+import { quoteIdentifier } from '#io/postgres/quote.ts';
+import { beginReadOnlySnapshotTransaction, createLiveFactsQuerier } from '#io/postgres/sessions/query-facts.ts';
+import { openSession } from '#io/postgres/sessions/session.ts';
+import type { Session, SqlRow } from '#io/postgres/sessions/session-port.ts';
+import { assertNotReplica } from '#io/postgres/sessions/snapshot.ts';
+import { listUnreadableObjects } from '#io/postgres/sessions/unreadable.ts';
+import { mayNeedBackup, SUCCESSOR_ADVICE, TAKE_OR_IGNORE } from '#protocols/canton/other-databases.ts';
 import {
   isKnownApp,
   isUninitializedNode,
   RECOGNITION_QUERIES,
   type Recognized,
   recognizeDatabase,
-} from '../../../protocols/canton/recognize.ts';
+} from '#protocols/canton/recognize.ts';
 import { type DiscoveryContext, NodeNotFound } from './discovery.ts';
 
 export interface DiscoveredDatabase extends Recognized {

@@ -1,4 +1,4 @@
-import { defineError } from '../../../core/errors.ts';
+import { defineError } from '#core/errors.ts';
 import type { Installations } from '../../shared/advice/splice-page.ts';
 import type { BaseContext } from '../../shared/context.ts';
 

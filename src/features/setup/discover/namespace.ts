@@ -1,9 +1,9 @@
 import * as z from 'zod';
-import { getErrorMessage } from '../../../core/errors.ts';
-import { tryParseJson } from '../../../core/parsing/json.ts';
-import { createKubectl, type Kubectl } from '../../../io/volumes/kubectl.ts';
-import type { Installation } from '../../../protocols/canton/installation.ts';
-import { ServiceUrl } from '../../../protocols/schema/values.ts';
+import { getErrorMessage } from '#core/errors.ts';
+import { tryParseJson } from '#core/parsing/json.ts';
+import { createKubectl, type Kubectl } from '#io/volumes/kubectl.ts';
+import type { Installation } from '#protocols/canton/installation.ts';
+import { ServiceUrl } from '#protocols/schema/values.ts';
 import { createHttpCalls } from '../../shared/ledgers/ledger-ports.ts';
 import { UsageError } from '../../shared/usage-error.ts';
 import { type DiscoveryContext, NodeNotFound } from './discovery.ts';

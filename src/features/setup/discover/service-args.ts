@@ -1,10 +1,10 @@
-import type { Client } from '../../../protocols/ethereum/clients.ts';
-import { CONFIG_FILE_OPTION, findVariableOption } from '../../../protocols/ethereum/restore/client-options.ts';
-import { type CommandLineOption, splitOptions } from '../../../protocols/ethereum/restore/command-line.ts';
-import { listConfigEntries, parseConfigFile } from '../../../protocols/ethereum/restore/config-entries.ts';
-import { findOptionUse, findVariableUse } from '../../../protocols/ethereum/restore/known-options.ts';
-import { namesFile } from '../../../protocols/ethereum/restore/referenced-files.ts';
-import { readImportSettings, readStorageSettings } from '../../../protocols/ethereum/restore/storage-settings.ts';
+import type { Client } from '#protocols/ethereum/clients.ts';
+import { CONFIG_FILE_OPTION, findVariableOption } from '#protocols/ethereum/restore/client-options.ts';
+import { type CommandLineOption, splitOptions } from '#protocols/ethereum/restore/command-line.ts';
+import { listConfigEntries, parseConfigFile } from '#protocols/ethereum/restore/config-entries.ts';
+import { findOptionUse, findVariableUse } from '#protocols/ethereum/restore/known-options.ts';
+import { namesFile } from '#protocols/ethereum/restore/referenced-files.ts';
+import { readImportSettings, readStorageSettings } from '#protocols/ethereum/restore/storage-settings.ts';
 import type { ServiceClient } from '../../restore/ledgers/chain/service-client.ts';
 
 export interface ServiceArgs {

@@ -1,9 +1,9 @@
-import type { DatabaseReader } from '../../../core/aws/probe.ts';
-import { readOrElse } from '../../../core/errors.ts';
-import { CredentialsRefused, UnsafeAuthRefused } from '../../../io/http/oauth.ts';
-import { ServiceUrl } from '../../../protocols/schema/values.ts';
-import { fetchIdentities } from '../../../protocols/splice/identities.ts';
-import { KeysNotGivenOut, NotAnAdministrator } from '../../../protocols/splice/identities-errors.ts';
+import type { DatabaseReader } from '#core/aws/probe.ts';
+import { readOrElse } from '#core/errors.ts';
+import { CredentialsRefused, UnsafeAuthRefused } from '#io/http/oauth.ts';
+import { ServiceUrl } from '#protocols/schema/values.ts';
+import { fetchIdentities } from '#protocols/splice/identities.ts';
+import { KeysNotGivenOut, NotAnAdministrator } from '#protocols/splice/identities-errors.ts';
 import { createHttpCalls } from '../../shared/ledgers/ledger-ports.ts';
 import { UsageError } from '../../shared/usage-error.ts';
 import { addSecret, type DiscoveryContext, type DiscoveryRequest } from './discovery.ts';

@@ -1,7 +1,7 @@
-import { isInFuture } from '../../../core/time/future.ts';
-import { parseExactTime } from '../../../core/time/parse-time.ts';
-import { isAsOfName, parseBucketSettings } from '../../../stores/address.ts';
-import { VAULT_KINDS } from '../../../stores/kinds.ts';
+import { isInFuture } from '#core/time/future.ts';
+import { parseExactTime } from '#core/time/parse-time.ts';
+import { isAsOfName, parseBucketSettings } from '#stores/address.ts';
+import { VAULT_KINDS } from '#stores/kinds.ts';
 
 /**
  * Describes the parameters of a vault's address that will not do what they seem to. Empty for any other text.

@@ -1,7 +1,7 @@
 import { readdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import * as z from 'zod';
-import { formatSuggestion } from '../../../core/text/nearest.ts';
+import { formatSuggestion } from '#core/text/nearest.ts';
 import { MANUAL_FOLDER } from '../system/package-root.ts';
 import { UsageError } from '../usage-error.ts';
 

@@ -1,5 +1,5 @@
-import { createStackSetup, readsAnyVault, type Setup } from '../../../core/checks/remedy.ts';
-import { quoteShellArg } from '../../../core/text/shell-quote.ts';
+import { createStackSetup, readsAnyVault, type Setup } from '#core/checks/remedy.ts';
+import { quoteShellArg } from '#core/text/shell-quote.ts';
 import type { VaultContext } from '../context.ts';
 import { findValidConfig } from '../vaults.ts';
 

@@ -1,4 +1,4 @@
-import type { Installation } from '../../../protocols/canton/installation.ts';
+import type { Installation } from '#protocols/canton/installation.ts';
 
 /** By the node's name. */
 export type Installations = Readonly<Record<string, Installation>>;

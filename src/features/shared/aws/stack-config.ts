@@ -1,9 +1,9 @@
 import { utimes } from 'node:fs/promises';
 import { join } from 'node:path';
 import { parse } from 'yaml';
-import { readStackConfig, type StackConfig } from '../../../aws/deployment/stack-config.ts';
-import { writeFileAtomically } from '../../../io/system/replace-file.ts';
-import { findStateFolders, writeInStateFolder } from '../../../local/state/state-folder.ts';
+import { readStackConfig, type StackConfig } from '#aws/deployment/stack-config.ts';
+import { writeFileAtomically } from '#io/system/replace-file.ts';
+import { findStateFolders, writeInStateFolder } from '#local/state/state-folder.ts';
 
 /** Fetches the config that a stack has published into the state folder. Resolves to the file's path. */
 export async function fetchStackConfig(

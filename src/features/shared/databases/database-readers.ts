@@ -1,10 +1,10 @@
-import { type DatabaseReader, ProbeRefused, ProbeUnavailable } from '../../../core/aws/probe.ts';
-import { LedgerholdError } from '../../../core/errors.ts';
-import type { RestorePlan } from '../../../core/restore/plan.ts';
-import { type PostgresSource, parseConnection } from '../../../io/postgres/connection.ts';
-import { DatabaseNotReadable, DatabaseUnavailable, NoSuchDatabase } from '../../../io/postgres/errors.ts';
-import { createDirectReader } from '../../../protocols/readers/database-reader.ts';
-import { getProtocol } from '../../../protocols/registry.ts';
+import { type DatabaseReader, ProbeRefused, ProbeUnavailable } from '#core/aws/probe.ts';
+import { LedgerholdError } from '#core/errors.ts';
+import type { RestorePlan } from '#core/restore/plan.ts';
+import { type PostgresSource, parseConnection } from '#io/postgres/connection.ts';
+import { DatabaseNotReadable, DatabaseUnavailable, NoSuchDatabase } from '#io/postgres/errors.ts';
+import { createDirectReader } from '#protocols/readers/database-reader.ts';
+import { getProtocol } from '#protocols/registry.ts';
 import type { LoadedConfig } from '../config.ts';
 import type { BaseContext } from '../context.ts';
 import { DatabaseSilent, DatabaseUnseen } from '../logins/database-access.ts';
@@ -108,7 +108,7 @@ async function askProbeOrDatabase<T>(
   // The probe has only the secret with which it was deployed, and `--use secret` may have chosen another.
   const hasOtherLogin = database.login !== node.components[component]?.positions;
   if (node.probe === undefined || hasOtherLogin || ctx.config.rehearsal === true) return askDatabase();
-  const { openProbe } = await import('../../../aws/deployment/probe.ts');
+  const { openProbe } = await import('#aws/deployment/probe.ts');
   const probe = openProbe({ network: ctx.config.network, node: node.name, region: database.region });
   try {
     return await question(probe.openDatabase(component, database.identifier));

@@ -1,20 +1,20 @@
 import * as z from 'zod';
-import type { ComponentConfig, SetNode } from '../../../config/nodes.ts';
-import { readSecret } from '../../../config/secrets.ts';
-import { LedgerholdError } from '../../../core/errors.ts';
-import { ComponentName } from '../../../core/names.ts';
-import { tryParseJson } from '../../../core/parsing/json.ts';
-import type { RestorePlan } from '../../../core/restore/plan.ts';
+import type { ComponentConfig, SetNode } from '#config/nodes.ts';
+import { readSecret } from '#config/secrets.ts';
+import { LedgerholdError } from '#core/errors.ts';
+import { ComponentName } from '#core/names.ts';
+import { tryParseJson } from '#core/parsing/json.ts';
+import type { RestorePlan } from '#core/restore/plan.ts';
 import {
   buildRestoreTags,
   getNextRdsRestoreStep,
   listRdsTargets,
   type RdsEndpoint,
   type RdsTarget,
-} from '../../../core/restore/rds.ts';
-import { DOWN_STATUSES } from '../../../core/snapshots/rds.ts';
-import { type PostgresSource, setUrlDatabase } from '../../../io/postgres/connection.ts';
-import { findDatabaseName, isJsonSecret } from '../../../io/postgres/database-name.ts';
+} from '#core/restore/rds.ts';
+import { DOWN_STATUSES } from '#core/snapshots/rds.ts';
+import { type PostgresSource, setUrlDatabase } from '#io/postgres/connection.ts';
+import { findDatabaseName, isJsonSecret } from '#io/postgres/database-name.ts';
 import type { LoadedConfig } from '../config.ts';
 import { resolvePostgresSource } from '../nodes.ts';
 
@@ -58,7 +58,7 @@ export async function findInRds(
   const kind = rds === undefined && rdsCluster !== undefined ? 'cluster' : 'instance';
   const name = target?.beside ?? identifier ?? rds ?? rdsCluster ?? '';
   const region = target?.snapshot.arn.split(':')[3] ?? ctx.config.aws?.region;
-  const { openSnapshotRestorer } = await import('../../../aws/snapshots/open.ts');
+  const { openSnapshotRestorer } = await import('#aws/snapshots/open.ts');
   return {
     name,
     region,

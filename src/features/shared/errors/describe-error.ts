@@ -1,6 +1,6 @@
-import type { ConfigInvalid } from '../../../config/parse.ts';
-import { type ErrorKind, LedgerholdError } from '../../../core/errors.ts';
-import { translateDiskFailure } from '../../../io/system/file-errors.ts';
+import type { ConfigInvalid } from '#config/parse.ts';
+import { type ErrorKind, LedgerholdError } from '#core/errors.ts';
+import { translateDiskFailure } from '#io/system/file-errors.ts';
 import type { Json } from '../json.ts';
 import type { ErrorJson } from './error-json.ts';
 import { Interrupted } from './interrupted.ts';

@@ -1,10 +1,10 @@
-import { LedgerholdError } from '../../../core/errors.ts';
-import type { Result } from '../../../core/evidence/record.ts';
-import { mapNodes } from '../../../vault/access/concurrency.ts';
-import { getPublicKeyObjectKey } from '../../../vault/layout/layout.ts';
-import { readVaultFormat } from '../../../vault/logs/format.ts';
-import { resolveTrustedKeys } from '../../../vault/logs/trust.ts';
-import { recordResults } from '../../../vault/records/evidence.ts';
+import { LedgerholdError } from '#core/errors.ts';
+import type { Result } from '#core/evidence/record.ts';
+import { mapNodes } from '#vault/access/concurrency.ts';
+import { getPublicKeyObjectKey } from '#vault/layout/layout.ts';
+import { readVaultFormat } from '#vault/logs/format.ts';
+import { resolveTrustedKeys } from '#vault/logs/trust.ts';
+import { recordResults } from '#vault/records/evidence.ts';
 import { openSigner } from '../config.ts';
 import type { VaultContext } from '../context.ts';
 import { readConfigPublicKeys } from '../signing-keys.ts';

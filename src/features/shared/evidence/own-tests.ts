@@ -1,7 +1,7 @@
-import { isChainNode } from '../../../config/order.ts';
-import type { Vault } from '../../../core/vault.ts';
-import { resolveTrustedKeys } from '../../../vault/logs/trust.ts';
-import { readDecidingDrill, type StoredDrill } from '../../../vault/sets/drills.ts';
+import { isChainNode } from '#config/order.ts';
+import type { Vault } from '#core/vault.ts';
+import { resolveTrustedKeys } from '#vault/logs/trust.ts';
+import { readDecidingDrill, type StoredDrill } from '#vault/sets/drills.ts';
 import type { LoadedConfig } from '../config.ts';
 import { readConfigPublicKeys } from '../signing-keys.ts';
 import { openVault } from '../vaults.ts';

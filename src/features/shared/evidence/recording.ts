@@ -1,8 +1,8 @@
-import { LedgerholdError } from '../../../core/errors.ts';
-import type { Result } from '../../../core/evidence/record.ts';
-import { type FileCheck, getVaultId, isSameVault, type Vault } from '../../../core/vault.ts';
-import { forwardVault } from '../../../vault/access/forward.ts';
-import { toResultsByNode } from '../../../vault/verify/file-checks.ts';
+import { LedgerholdError } from '#core/errors.ts';
+import type { Result } from '#core/evidence/record.ts';
+import { type FileCheck, getVaultId, isSameVault, type Vault } from '#core/vault.ts';
+import { forwardVault } from '#vault/access/forward.ts';
+import { toResultsByNode } from '#vault/verify/file-checks.ts';
 import type { VaultContext } from '../context.ts';
 import { runAsTransfer } from '../transfer/outages.ts';
 import { type Recorded, refuseRecord, tryRecordResults } from './evidence.ts';

@@ -1,24 +1,19 @@
-import { isSetNode } from '../../../config/order.ts';
-import type { Config } from '../../../config/schema.ts';
-import { omitSecretVariables } from '../../../config/secrets.ts';
-import { readOrElse, runBestEffort } from '../../../core/errors.ts';
-import { DEFAULT_READ_BACK_BYTES_PER_DAY, getBytesReadToday } from '../../../core/evidence/due.ts';
-import type { Evidence, Result } from '../../../core/evidence/record.ts';
-import { isInRepository, listData } from '../../../core/kinds/kinds.ts';
-import { formatPgBackRestId, formatRepository } from '../../../core/sets/pgbackrest.ts';
-import { getLocation } from '../../../core/sets/volumes.ts';
-import { formatCount } from '../../../core/text/format-count.ts';
-import type { Vault } from '../../../core/vault.ts';
-import {
-  listBackups,
-  PgBackRestFailed,
-  type Repository,
-  type RepositoryOptions,
-} from '../../../io/postgres/wal/repository.ts';
-import { type BackupVerdict, measureLog, verifyRepository } from '../../../io/postgres/wal/verify.ts';
-import type { RepositoryRead, RepositoryReader } from '../../../vault/read-back/read-back.ts';
-import { readEvidenceWithKeys } from '../../../vault/records/evidence.ts';
-import { readKeptSetsNewestFirst } from '../../../vault/sets/kept.ts';
+import { isSetNode } from '#config/order.ts';
+import type { Config } from '#config/schema.ts';
+import { omitSecretVariables } from '#config/secrets.ts';
+import { readOrElse, runBestEffort } from '#core/errors.ts';
+import { DEFAULT_READ_BACK_BYTES_PER_DAY, getBytesReadToday } from '#core/evidence/due.ts';
+import type { Evidence, Result } from '#core/evidence/record.ts';
+import { isInRepository, listData } from '#core/kinds/kinds.ts';
+import { formatPgBackRestId, formatRepository } from '#core/sets/pgbackrest.ts';
+import { getLocation } from '#core/sets/volumes.ts';
+import { formatCount } from '#core/text/format-count.ts';
+import type { Vault } from '#core/vault.ts';
+import { listBackups, PgBackRestFailed, type Repository, type RepositoryOptions } from '#io/postgres/wal/repository.ts';
+import { type BackupVerdict, measureLog, verifyRepository } from '#io/postgres/wal/verify.ts';
+import type { RepositoryRead, RepositoryReader } from '#vault/read-back/read-back.ts';
+import { readEvidenceWithKeys } from '#vault/records/evidence.ts';
+import { readKeptSetsNewestFirst } from '#vault/sets/kept.ts';
 import type { BaseContext, VaultContext } from '../context.ts';
 import { getDatabaseRepositories, listArchives } from '../inventory/pgbackrest.ts';
 

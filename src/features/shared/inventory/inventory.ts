@@ -1,13 +1,13 @@
-import { listSnapshotReferences } from '../../../core/kinds/rds.ts';
-import type { Manifest } from '../../../core/sets/manifest.ts';
-import type { Vault } from '../../../core/vault.ts';
-import { memoize, memoizeFirstCall } from '../../../io/async/memoize.ts';
-import { readVaultFormat } from '../../../vault/logs/format.ts';
-import { resolveGivenOrOwnKeys } from '../../../vault/logs/trust.ts';
-import { type Inventory, type InventoryRequest, takeInventory } from '../../../vault/sets/inventory.ts';
-import { getReason, type OutsideListings, type PlaceListing } from '../../../vault/sets/outside.ts';
-import { readSnapshotReference } from '../../../vault/sets/snapshot-reference.ts';
-import { createSnapshotLookup } from '../../../vault/sets/snapshot-scope.ts';
+import { listSnapshotReferences } from '#core/kinds/rds.ts';
+import type { Manifest } from '#core/sets/manifest.ts';
+import type { Vault } from '#core/vault.ts';
+import { memoize, memoizeFirstCall } from '#io/async/memoize.ts';
+import { readVaultFormat } from '#vault/logs/format.ts';
+import { resolveGivenOrOwnKeys } from '#vault/logs/trust.ts';
+import { type Inventory, type InventoryRequest, takeInventory } from '#vault/sets/inventory.ts';
+import { getReason, type OutsideListings, type PlaceListing } from '#vault/sets/outside.ts';
+import { readSnapshotReference } from '#vault/sets/snapshot-reference.ts';
+import { createSnapshotLookup } from '#vault/sets/snapshot-scope.ts';
 import type { VaultContext } from '../context.ts';
 import { openPhysicalBackupJanitors } from './janitors.ts';
 
@@ -38,7 +38,7 @@ export const openListings = (ctx: VaultContext, vault: Vault, node: string): Out
 export function createSnapshotLister(openVault: () => Promise<Vault>) {
   const openLookup = memoize(async (place: string) => {
     const [network = '', region = '', account = ''] = place.split(' ');
-    const { listAvailableSnapshots } = await import('../../../aws/snapshots/open.ts');
+    const { listAvailableSnapshots } = await import('#aws/snapshots/open.ts');
     return createSnapshotLookup(await openVault(), (servers) =>
       listAvailableSnapshots(network, { region, account }, servers),
     );

@@ -1,9 +1,9 @@
-import type { Config } from '../../../config/schema.ts';
-import type { BackupKind } from '../../../core/kinds/kind.ts';
-import { getKindOfId } from '../../../core/kinds/kinds.ts';
-import { PGBACKREST } from '../../../core/kinds/pgbackrest.ts';
-import { VOLUME } from '../../../core/kinds/volume.ts';
-import { getLocation, type VolumeJanitor } from '../../../core/sets/volumes.ts';
+import type { Config } from '#config/schema.ts';
+import type { BackupKind } from '#core/kinds/kind.ts';
+import { getKindOfId } from '#core/kinds/kinds.ts';
+import { PGBACKREST } from '#core/kinds/pgbackrest.ts';
+import { VOLUME } from '#core/kinds/volume.ts';
+import { getLocation, type VolumeJanitor } from '#core/sets/volumes.ts';
 import type { BaseContext } from '../context.ts';
 import { openVolumeJanitor } from './node-snapshots.ts';
 import { openRepositoryJanitors } from './pgbackrest.ts';

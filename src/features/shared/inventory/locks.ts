@@ -1,5 +1,5 @@
-import type { Config, VaultLocation } from '../../../config/schema.ts';
-import { formatLockPolicy, type LockPolicy, toLockPolicy } from '../../../core/storage/object-lock.ts';
+import type { Config, VaultLocation } from '#config/schema.ts';
+import { formatLockPolicy, type LockPolicy, toLockPolicy } from '#core/storage/object-lock.ts';
 import type { LoadedConfig } from '../config.ts';
 import { createStateStore } from '../state.ts';
 import { formatVaultLocation, isReadOnly, isSelfHosted } from '../vaults.ts';

@@ -1,19 +1,19 @@
-import { isSecondVaultCopiedOnAws } from '../../../config/from-aws.ts';
-import { isSetNode } from '../../../config/order.ts';
-import { listOpenLosses } from '../../../core/audit/audit.ts';
-import { ignoreError, readOrElse } from '../../../core/errors.ts';
-import type { RetentionPolicy } from '../../../core/sets/retention-policy.ts';
-import { quoteShellPath } from '../../../core/text/shell-quote.ts';
-import { isSameVault } from '../../../core/vault.ts';
-import { CheckTimedOut, withTimeLimit } from '../../../io/async/time-limit.ts';
-import { findVersions } from '../../../vault/access/versions.ts';
-import { listStoredNodes } from '../../../vault/audit/audit.ts';
-import type { NodeLog } from '../../../vault/audit/backups.ts';
-import { findLostKnownBackups } from '../../../vault/audit/losses.ts';
-import { getLogPrefix, listExistingNodes } from '../../../vault/audit/nodes.ts';
-import { readAuditRecord } from '../../../vault/audit/records.ts';
-import type { AuditPorts } from '../../../vault/audit/request.ts';
-import { auditNow, hasNewestChanged } from '../../../vault/audit/schedule.ts';
+import { isSecondVaultCopiedOnAws } from '#config/from-aws.ts';
+import { isSetNode } from '#config/order.ts';
+import { listOpenLosses } from '#core/audit/audit.ts';
+import { ignoreError, readOrElse } from '#core/errors.ts';
+import type { RetentionPolicy } from '#core/sets/retention-policy.ts';
+import { quoteShellPath } from '#core/text/shell-quote.ts';
+import { isSameVault } from '#core/vault.ts';
+import { CheckTimedOut, withTimeLimit } from '#io/async/time-limit.ts';
+import { findVersions } from '#vault/access/versions.ts';
+import { listStoredNodes } from '#vault/audit/audit.ts';
+import type { NodeLog } from '#vault/audit/backups.ts';
+import { findLostKnownBackups } from '#vault/audit/losses.ts';
+import { getLogPrefix, listExistingNodes } from '#vault/audit/nodes.ts';
+import { readAuditRecord } from '#vault/audit/records.ts';
+import type { AuditPorts } from '#vault/audit/request.ts';
+import { auditNow, hasNewestChanged } from '#vault/audit/schedule.ts';
 import {
   type AddressedLosses,
   describeLosses,
@@ -21,10 +21,10 @@ import {
   type Losses,
   SEARCH_TIMEOUT_SECONDS,
   type WitnessedBackup,
-} from '../../../vault/checks/loss.ts';
-import { FORMAT_KEY } from '../../../vault/layout/layout.ts';
-import { getManifestLog, readHeadManifest } from '../../../vault/logs/manifest-log.ts';
-import { listKeyFingerprints, resolveTrustedKeys, type Trust } from '../../../vault/logs/trust.ts';
+} from '#vault/checks/loss.ts';
+import { FORMAT_KEY } from '#vault/layout/layout.ts';
+import { getManifestLog, readHeadManifest } from '#vault/logs/manifest-log.ts';
+import { listKeyFingerprints, resolveTrustedKeys, type Trust } from '#vault/logs/trust.ts';
 import type { LoadedConfig } from '../config.ts';
 import type { VaultContext } from '../context.ts';
 import { readJobFailures } from '../schedules/job-failures.ts';

@@ -1,17 +1,17 @@
-import type { SetNode } from '../../../config/nodes.ts';
-import { isSetNode } from '../../../config/order.ts';
-import type { Config } from '../../../config/schema.ts';
-import { omitSecretVariables } from '../../../config/secrets.ts';
-import { getLocation, type VolumeJanitor } from '../../../core/sets/volumes.ts';
-import { parseEbsSnapshotId } from '../../../core/sets/volumes-ebs.ts';
-import type { SnapshotJanitor } from '../../../core/snapshots/janitor.ts';
-import type { Vault } from '../../../core/vault.ts';
-import { memoize } from '../../../io/async/memoize.ts';
-import { createVolumeJanitor } from '../../../io/volumes/janitor.ts';
-import { type Cluster, createKubectl } from '../../../io/volumes/kubectl.ts';
-import { listRetainedContents } from '../../../io/volumes/retained.ts';
-import { listNonDatabaseComponents, protocols } from '../../../protocols/registry.ts';
-import type { Volume } from '../../../protocols/schema/volumes.ts';
+import type { SetNode } from '#config/nodes.ts';
+import { isSetNode } from '#config/order.ts';
+import type { Config } from '#config/schema.ts';
+import { omitSecretVariables } from '#config/secrets.ts';
+import { getLocation, type VolumeJanitor } from '#core/sets/volumes.ts';
+import { parseEbsSnapshotId } from '#core/sets/volumes-ebs.ts';
+import type { SnapshotJanitor } from '#core/snapshots/janitor.ts';
+import type { Vault } from '#core/vault.ts';
+import { memoize } from '#io/async/memoize.ts';
+import { createVolumeJanitor } from '#io/volumes/janitor.ts';
+import { type Cluster, createKubectl } from '#io/volumes/kubectl.ts';
+import { listRetainedContents } from '#io/volumes/retained.ts';
+import { listNonDatabaseComponents, protocols } from '#protocols/registry.ts';
+import type { Volume } from '#protocols/schema/volumes.ts';
 import type { BaseContext } from '../context.ts';
 import { hasRetiredSnapshots } from './retired-nodes.ts';
 
@@ -33,7 +33,7 @@ export async function openRdsJanitor(
   const isInRds = sources.some((source) => 'rds' in source || 'rdsCluster' in source);
   if (!isInRds && !(vault && (await hasRetiredSnapshots(config, vault, nodeName)))) return undefined;
 
-  const { openSnapshotJanitor } = await import('../../../aws/snapshots/open-janitor.ts');
+  const { openSnapshotJanitor } = await import('#aws/snapshots/open-janitor.ts');
   return openSnapshotJanitor(network, aws?.region, vault);
 }
 
@@ -70,8 +70,7 @@ export async function openVolumeJanitor(
   const clusterJanitor = createVolumeJanitor(config.network, [...clusters.values()], (cluster) =>
     createKubectl(cluster, environment, signal),
   );
-  const ebs =
-    regions.size === 0 ? undefined : (await import('../../../aws/volumes/open.ts')).createEbsSnapshotOperations();
+  const ebs = regions.size === 0 ? undefined : (await import('#aws/volumes/open.ts')).createEbsSnapshotOperations();
   const getRegionJanitor = (region: string) => ebs?.janitor(config.network, region) ?? clusterJanitor;
   return {
     list: async (owner) => {

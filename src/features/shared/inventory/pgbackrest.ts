@@ -1,10 +1,10 @@
-import type { SetNode } from '../../../config/nodes.ts';
-import { isSetNode } from '../../../config/order.ts';
-import type { Config } from '../../../config/schema.ts';
-import { omitSecretVariables } from '../../../config/secrets.ts';
-import { formatRepository } from '../../../core/sets/pgbackrest.ts';
-import { createRepositoryJanitor, type Repository } from '../../../io/postgres/wal/repository.ts';
-import { splitShellWords } from '../../../io/process/shell-words.ts';
+import type { SetNode } from '#config/nodes.ts';
+import { isSetNode } from '#config/order.ts';
+import type { Config } from '#config/schema.ts';
+import { omitSecretVariables } from '#config/secrets.ts';
+import { formatRepository } from '#core/sets/pgbackrest.ts';
+import { createRepositoryJanitor, type Repository } from '#io/postgres/wal/repository.ts';
+import { splitShellWords } from '#io/process/shell-words.ts';
 import type { BaseContext } from '../context.ts';
 
 export interface ConfiguredRepository extends Repository {

@@ -1,7 +1,7 @@
 import { statfs } from 'node:fs/promises';
-import type { VaultLocation } from '../../../config/schema.ts';
-import { isThisMachine } from '../../../io/system/local-host.ts';
-import { getBucketSettings } from '../../../stores/kinds.ts';
+import type { VaultLocation } from '#config/schema.ts';
+import { isThisMachine } from '#io/system/local-host.ts';
+import { getBucketSettings } from '#stores/kinds.ts';
 import type { LoadedConfig } from '../config.ts';
 
 /** Whether the vault, and the second one if any, would be lost with this machine. `addresses` are its IP addresses. */

@@ -1,10 +1,10 @@
-import { readSecret } from '../../../config/secrets.ts';
-import { createGuardedHttp, type HttpSettings } from '../../../io/http/http.ts';
-import { createOriginAllowlist } from '../../../io/http/http-guard.ts';
-import { createTokenCache, type TokenCache } from '../../../io/http/token-cache.ts';
-import { createTokenFiles } from '../../../local/state/token-files.ts';
-import type { Calls, NodePorts } from '../../../protocols/contracts/fetched.ts';
-import type { SetNode } from '../../../protocols/schema/node-schema.ts';
+import { readSecret } from '#config/secrets.ts';
+import { createGuardedHttp, type HttpSettings } from '#io/http/http.ts';
+import { createOriginAllowlist } from '#io/http/http-guard.ts';
+import { createTokenCache, type TokenCache } from '#io/http/token-cache.ts';
+import { createTokenFiles } from '#local/state/token-files.ts';
+import type { Calls, NodePorts } from '#protocols/contracts/fetched.ts';
+import type { SetNode } from '#protocols/schema/node-schema.ts';
 import type { LoadedConfig } from '../config.ts';
 import { findConfigStateFolders } from '../state.ts';
 
@@ -30,7 +30,7 @@ export function findAppProbe({ config }: LoadedConfig, { name, probe }: SetNode)
   if (probe === undefined || config.rehearsal === true) return undefined;
   return {
     readApp: async (Status) => {
-      const { openProbe } = await import('../../../aws/deployment/probe.ts');
+      const { openProbe } = await import('#aws/deployment/probe.ts');
       return openProbe({ network: config.network, node: name, region: config.aws?.region }).readApp(Status);
     },
   };

@@ -1,7 +1,7 @@
-import type { AnyNode } from '../../../config/nodes.ts';
-import { isChainNode } from '../../../config/order.ts';
-import type { Manifest } from '../../../core/sets/manifest.ts';
-import { getSetLedger } from '../../../protocols/registry.ts';
+import type { AnyNode } from '#config/nodes.ts';
+import { isChainNode } from '#config/order.ts';
+import type { Manifest } from '#core/sets/manifest.ts';
+import { getSetLedger } from '#protocols/registry.ts';
 import { createHttpCalls } from './ledger-ports.ts';
 
 /** Short time limits, so that `status` does not wait long for the network. */

@@ -1,8 +1,8 @@
 import { hostname } from 'node:os';
-import { defineError, type LedgerholdError } from '../../../core/errors.ts';
-import { createNotes, type RunNotes } from '../../../core/restore/notes/notes.ts';
-import { READABLE_DATABASES } from '../../../core/restore/notes/run.ts';
-import { sha256 } from '../../../io/crypto/digest.ts';
+import { defineError, type LedgerholdError } from '#core/errors.ts';
+import { createNotes, type RunNotes } from '#core/restore/notes/notes.ts';
+import { READABLE_DATABASES } from '#core/restore/notes/run.ts';
+import { sha256 } from '#io/crypto/digest.ts';
 
 /** This runner cannot read a database in RDS. That says nothing about the database, so a person may confirm the check. */
 export const DatabaseUnseen = defineError('DatabaseUnseen', 'unknown');

@@ -1,20 +1,20 @@
 import * as z from 'zod';
-import { readSecret, type SecretSources } from '../../../config/secrets.ts';
-import { LedgerholdError } from '../../../core/errors.ts';
-import { tryParseJson } from '../../../core/parsing/json.ts';
-import { maskCommand } from '../../../core/text/mask-command.ts';
+import { readSecret, type SecretSources } from '#config/secrets.ts';
+import { LedgerholdError } from '#core/errors.ts';
+import { tryParseJson } from '#core/parsing/json.ts';
+import { maskCommand } from '#core/text/mask-command.ts';
 import {
   type Login,
   type LoginTarget,
   type PostgresSource,
   parseUrlLogin,
   setUrlLogin,
-} from '../../../io/postgres/connection.ts';
-import { PasswordUnavailable } from '../../../io/postgres/errors.ts';
-import type { CommandContext } from '../../../io/process/command.ts';
-import { runProgram } from '../../../io/process/program.ts';
-import { splitShellWords } from '../../../io/process/shell-words.ts';
-import type { DatabasePassword, PostgresUrl } from '../../../protocols/schema/values.ts';
+} from '#io/postgres/connection.ts';
+import { PasswordUnavailable } from '#io/postgres/errors.ts';
+import type { CommandContext } from '#io/process/command.ts';
+import { runProgram } from '#io/process/program.ts';
+import { splitShellWords } from '#io/process/shell-words.ts';
+import type { DatabasePassword, PostgresUrl } from '#protocols/schema/values.ts';
 
 export interface LoginPorts {
   readonly secrets: SecretSources;
@@ -44,7 +44,7 @@ export async function resolveLogin(login: ConfiguredLogin, ports: LoginPorts): P
   }
   if (password?.rdsIam !== undefined) {
     const readLogin = async (target: LoginTarget) => {
-      const { signRdsToken } = await import('../../../aws/snapshots/rds-token.ts');
+      const { signRdsToken } = await import('#aws/snapshots/rds-token.ts');
       return { user: target.user, password: await signRdsToken(target, ports.getRegion?.()) };
     };
     return { url, readLogin, requiresTls: true };

@@ -1,8 +1,8 @@
 import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
-import { defineError } from '../../../core/errors.ts';
-import { maskArguments, maskCommand } from '../../../core/text/mask-command.ts';
-import { splitShellWords } from '../../../io/process/shell-words.ts';
+import { defineError } from '#core/errors.ts';
+import { maskArguments, maskCommand } from '#core/text/mask-command.ts';
+import { splitShellWords } from '#io/process/shell-words.ts';
 
 /** The deployment did not answer which database it uses. */
 export const DeploymentSilent = defineError('DeploymentSilent', 'external');

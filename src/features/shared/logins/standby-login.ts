@@ -1,12 +1,12 @@
-import { LedgerholdError } from '../../../core/errors.ts';
-import { StandbyUnusable } from '../../../core/replication/dump-standby.ts';
+import { LedgerholdError } from '#core/errors.ts';
+import { StandbyUnusable } from '#core/replication/dump-standby.ts';
 import {
   type Connection,
   type PostgresSource,
   parseConnection,
   parseUrlLogin,
   setUrlDatabase,
-} from '../../../io/postgres/connection.ts';
+} from '#io/postgres/connection.ts';
 
 /** The `password` keys of a standby and of its primary. */
 export interface StandbyPasswords<Password> {

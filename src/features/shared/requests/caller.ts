@@ -1,7 +1,7 @@
 import { hostname } from 'node:os';
-import type { Config } from '../../../config/schema.ts';
-import { formatAwsCaller, isAwsCaller } from '../../../core/aws/caller.ts';
-import { readOrElse } from '../../../core/errors.ts';
+import type { Config } from '#config/schema.ts';
+import { formatAwsCaller, isAwsCaller } from '#core/aws/caller.ts';
+import { readOrElse } from '#core/errors.ts';
 import type { BaseContext, Context } from '../context.ts';
 
 /**
@@ -12,7 +12,7 @@ export async function identifyActor({ actor, stack, report }: BaseContext, { aws
   const isDeployed = (stack ?? vault.s3) !== undefined;
   if (aws === undefined || !isDeployed || isAwsCaller(actor)) return actor;
 
-  const { fetchCallerArn } = await import('../../../aws/account/caller.ts');
+  const { fetchCallerArn } = await import('#aws/account/caller.ts');
   return readOrElse(
     async () => formatAwsCaller(await fetchCallerArn(aws.region), actor),
     (error) => {

@@ -1,7 +1,7 @@
-import { defineError, ignoreError } from '../../../core/errors.ts';
-import type { Vault } from '../../../core/vault.ts';
-import { KeyFileUnusable } from '../../../local/keys/key-file-signer.ts';
-import { listKeyFingerprints } from '../../../vault/logs/trust.ts';
+import { defineError, ignoreError } from '#core/errors.ts';
+import type { Vault } from '#core/vault.ts';
+import { KeyFileUnusable } from '#local/keys/key-file-signer.ts';
+import { listKeyFingerprints } from '#vault/logs/trust.ts';
 import { type LoadedConfig, openSigner } from '../config.ts';
 import { createContext, type VaultContext } from '../context.ts';
 

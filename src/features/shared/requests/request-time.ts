@@ -1,4 +1,4 @@
-import { parseUserTime } from '../../../core/time/parse-time.ts';
+import { parseUserTime } from '#core/time/parse-time.ts';
 import { UsageError } from '../usage-error.ts';
 
 /** Like `parseUserTime`, but throws `UsageError`. */

@@ -1,6 +1,6 @@
 import * as z from 'zod';
-import { type LedgerholdError, runBestEffort } from '../../../core/errors.ts';
-import { Instant, toInstant } from '../../../core/names.ts';
+import { type LedgerholdError, runBestEffort } from '#core/errors.ts';
+import { Instant, toInstant } from '#core/names.ts';
 import type { LoadedConfig } from '../config.ts';
 import type { Context } from '../context.ts';
 import { createStateStore } from '../state.ts';

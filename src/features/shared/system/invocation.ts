@@ -1,8 +1,8 @@
-import type { Clock } from '../../../core/ports.ts';
-import type { LoopCheckpoint } from '../../../core/restore/notes/loop.ts';
-import { openNotes, type RunNotes } from '../../../core/restore/notes/notes.ts';
-import { WAIT_BEGAN_AT } from '../../../core/restore/notes/step-memory.ts';
-import { pause } from '../../../local/timers.ts';
+import type { Clock } from '#core/ports.ts';
+import type { LoopCheckpoint } from '#core/restore/notes/loop.ts';
+import { openNotes, type RunNotes } from '#core/restore/notes/notes.ts';
+import { WAIT_BEGAN_AT } from '#core/restore/notes/step-memory.ts';
+import { pause } from '#local/timers.ts';
 
 /** One of the short Lambda invocations with which an execution of the recovery workflow runs the recovery loop. */
 export interface Invocation {

@@ -1,6 +1,6 @@
-import { defineError, getErrorCode } from '../../../core/errors.ts';
-import { getWriteRemedy } from '../../../io/system/file-errors.ts';
-import { createFile } from '../../../io/system/replace-file.ts';
+import { defineError, getErrorCode } from '#core/errors.ts';
+import { getWriteRemedy } from '#io/system/file-errors.ts';
+import { createFile } from '#io/system/replace-file.ts';
 
 export const FileExists = defineError('FileExists', 'usage');
 export const FileNotWritten = defineError('FileNotWritten', 'external');

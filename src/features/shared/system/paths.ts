@@ -1,6 +1,6 @@
 // oxlint-disable-next-line no-restricted-imports -- all other files must use `resolveUserPath`
 import { join, resolve } from 'node:path';
-import { findHomeFolder } from '../../../io/system/user.ts';
+import { findHomeFolder } from '#io/system/user.ts';
 import { UsageError } from '../usage-error.ts';
 
 /**

@@ -1,7 +1,7 @@
 import { dirname, join } from 'node:path';
-import type { Vault } from '../../../core/vault.ts';
-import { createActivityCounter } from '../../../local/state/active-processes.ts';
-import { createRateLimit, limitVaultReads, type RateLimit } from '../../../vault/transfer/rate-limit.ts';
+import type { Vault } from '#core/vault.ts';
+import { createActivityCounter } from '#local/state/active-processes.ts';
+import { createRateLimit, limitVaultReads, type RateLimit } from '#vault/transfer/rate-limit.ts';
 import type { LoadedConfig } from '../config.ts';
 import { findConfigStateFolders } from '../state.ts';
 

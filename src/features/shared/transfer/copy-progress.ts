@@ -1,6 +1,6 @@
-import { formatBytes } from '../../../core/text/format-bytes.ts';
-import { formatSeconds } from '../../../core/time/format-seconds.ts';
-import type { CopyProgress } from '../../../vault/copies/copy-object.ts';
+import { formatBytes } from '#core/text/format-bytes.ts';
+import { formatSeconds } from '#core/time/format-seconds.ts';
+import type { CopyProgress } from '#vault/copies/copy-object.ts';
 import type { BaseContext } from '../context.ts';
 
 /** Before this, opening the connections outweighs the transfer. */

@@ -1,4 +1,4 @@
-import type { Vault } from '../../../core/vault.ts';
+import type { Vault } from '#core/vault.ts';
 import type { BaseContext } from '../context.ts';
 
 /** Warns once of each vault whose credentials a long restore may outlast. Call it before the first change. */

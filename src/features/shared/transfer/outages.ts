@@ -1,4 +1,4 @@
-import { withOutageWaits } from '../../../io/async/outages.ts';
+import { withOutageWaits } from '#io/async/outages.ts';
 import type { BaseContext } from '../context.ts';
 
 /** Runs work that waits out an outage of its stores, with warnings. */

@@ -1,44 +1,44 @@
 import * as z from 'zod';
-import { countDeployedResources } from '../../../config/aws/deployed.ts';
-import { planCopyDrillTasks, planDrillTasks } from '../../../config/aws/drill-tasks.ts';
-import { getDrilledNodes, listOldestTested } from '../../../config/aws/drilled-nodes.ts';
+import { countDeployedResources } from '#config/aws/deployed.ts';
+import { planCopyDrillTasks, planDrillTasks } from '#config/aws/drill-tasks.ts';
+import { getDrilledNodes, listOldestTested } from '#config/aws/drilled-nodes.ts';
 import {
   getDeploymentIfChainRunsOnAws,
   isSecondVaultCopiedOnAws,
   runsOnAws,
   usesIntermediateCopies,
-} from '../../../config/from-aws.ts';
-import type { EthereumNode } from '../../../config/nodes.ts';
-import type { Config } from '../../../config/schema.ts';
-import { parseAllowedMachine } from '../../../core/aws/allowed-asl.ts';
-import { CHAIN_ASSUMPTIONS, type ChainLoad } from '../../../core/cost/chain-cost.ts';
-import { COST_ASSUMPTIONS, type Cost, estimateMonthlyCost, type Load, type NodeLoad } from '../../../core/cost/cost.ts';
-import { DELIVERY_ASSUMPTIONS } from '../../../core/cost/member-calls.ts';
-import type { MemberCost } from '../../../core/cost/member-cost.ts';
-import { getRegionPrices, Prices } from '../../../core/cost/prices.ts';
-import { SNAPSHOT_ASSUMPTIONS } from '../../../core/cost/snapshot-cost.ts';
-import { countStoredSets } from '../../../core/cost/stored-sets.ts';
-import { DEFAULT_READ_BACK_BYTES_PER_DAY } from '../../../core/evidence/due.ts';
-import { RDS } from '../../../core/kinds/rds.ts';
-import { parseJsonText } from '../../../core/parsing/json.ts';
-import { describeSchemaError } from '../../../core/parsing/schema-error.ts';
-import { getPruningWindows } from '../../../core/retention/node-settings.ts';
+} from '#config/from-aws.ts';
+import type { EthereumNode } from '#config/nodes.ts';
+import type { Config } from '#config/schema.ts';
+import { parseAllowedMachine } from '#core/aws/allowed-asl.ts';
+import { CHAIN_ASSUMPTIONS, type ChainLoad } from '#core/cost/chain-cost.ts';
+import { COST_ASSUMPTIONS, type Cost, estimateMonthlyCost, type Load, type NodeLoad } from '#core/cost/cost.ts';
+import { DELIVERY_ASSUMPTIONS } from '#core/cost/member-calls.ts';
+import type { MemberCost } from '#core/cost/member-cost.ts';
+import { getRegionPrices, Prices } from '#core/cost/prices.ts';
+import { SNAPSHOT_ASSUMPTIONS } from '#core/cost/snapshot-cost.ts';
+import { countStoredSets } from '#core/cost/stored-sets.ts';
+import { DEFAULT_READ_BACK_BYTES_PER_DAY } from '#core/evidence/due.ts';
+import { RDS } from '#core/kinds/rds.ts';
+import { parseJsonText } from '#core/parsing/json.ts';
+import { describeSchemaError } from '#core/parsing/schema-error.ts';
+import { getPruningWindows } from '#core/retention/node-settings.ts';
 import {
   countSetsAfterDays,
   listKeptAgesAfterDays,
   type RetainedSchedule,
-} from '../../../core/retention/retention-estimate.ts';
-import { findPruningWindowHours } from '../../../core/sets/pruning-windows.ts';
-import { keepsAll, type RetentionPolicy } from '../../../core/sets/retention-policy.ts';
-import { formatRdsAddress, SnapshotReference } from '../../../core/snapshots/snapshots.ts';
-import { DEFAULT_LOCK } from '../../../core/storage/object-lock.ts';
-import type { Vault } from '../../../core/vault.ts';
-import { readTextFile } from '../../../io/system/text-file.ts';
-import { getSetLedger } from '../../../protocols/registry.ts';
-import { getManifestKey } from '../../../vault/layout/layout.ts';
-import { readDocument } from '../../../vault/logs/documents.ts';
-import { findNewestSetSeq, readManifest, type StoredManifest } from '../../../vault/logs/manifests.ts';
-import { readOrAddFinding } from '../../../vault/logs/verify-log.ts';
+} from '#core/retention/retention-estimate.ts';
+import { findPruningWindowHours } from '#core/sets/pruning-windows.ts';
+import { keepsAll, type RetentionPolicy } from '#core/sets/retention-policy.ts';
+import { formatRdsAddress, SnapshotReference } from '#core/snapshots/snapshots.ts';
+import { DEFAULT_LOCK } from '#core/storage/object-lock.ts';
+import type { Vault } from '#core/vault.ts';
+import { readTextFile } from '#io/system/text-file.ts';
+import { getSetLedger } from '#protocols/registry.ts';
+import { getManifestKey } from '#vault/layout/layout.ts';
+import { readDocument } from '#vault/logs/documents.ts';
+import { findNewestSetSeq, readManifest, type StoredManifest } from '#vault/logs/manifests.ts';
+import { readOrAddFinding } from '#vault/logs/verify-log.ts';
 import { readWorkflowDefinition } from '../../backup/run-backup.ts';
 import { getNodeRetention } from '../../backup/snapshot-budget.ts';
 import { listSnapshotSources } from '../../backup/snapshot-sources.ts';

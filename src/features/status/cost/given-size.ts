@@ -1,5 +1,5 @@
-import { GIGABYTE } from '../../../core/cost/month.ts';
-import { formatBytes } from '../../../core/text/format-bytes.ts';
+import { GIGABYTE } from '#core/cost/month.ts';
+import { formatBytes } from '#core/text/format-bytes.ts';
 
 /** The sizes that an estimate assumes for every node, in bytes. */
 export interface GivenSize {

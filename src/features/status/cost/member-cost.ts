@@ -1,26 +1,21 @@
-import { isChainNode } from '../../../config/order.ts';
-import type { Config } from '../../../config/schema.ts';
-import { getIntervalSeconds } from '../../../config/sets/every.ts';
-import { ChainRecord } from '../../../core/chain/chain.ts';
-import type { DeliveryVolume } from '../../../core/cost/member-calls.ts';
-import { estimateMemberCost, type MemberCost } from '../../../core/cost/member-cost.ts';
-import { MONTH_SECONDS } from '../../../core/cost/month.ts';
-import { getRegionPrices, type Prices } from '../../../core/cost/prices.ts';
-import { wantsChainFiles } from '../../../core/members/delivery.ts';
-import type { Member } from '../../../core/members/members.ts';
-import { allowsReadBack } from '../../../core/members/read-back.ts';
-import type { Vault } from '../../../core/vault.ts';
-import {
-  getChainManifestsPrefix,
-  getChainPrefix,
-  getRecordsPrefix,
-  parseKeyNumber,
-} from '../../../vault/layout/layout.ts';
-import { readDocument } from '../../../vault/logs/documents.ts';
-import { HISTORY, readHeadManifest } from '../../../vault/logs/manifest-log.ts';
-import { listVaultSubfolderNames } from '../../../vault/logs/manifests.ts';
-import { readOrAddFinding } from '../../../vault/logs/verify-log.ts';
-import { readMembers } from '../../../vault/members/members.ts';
+import { isChainNode } from '#config/order.ts';
+import type { Config } from '#config/schema.ts';
+import { getIntervalSeconds } from '#config/sets/every.ts';
+import { ChainRecord } from '#core/chain/chain.ts';
+import type { DeliveryVolume } from '#core/cost/member-calls.ts';
+import { estimateMemberCost, type MemberCost } from '#core/cost/member-cost.ts';
+import { MONTH_SECONDS } from '#core/cost/month.ts';
+import { getRegionPrices, type Prices } from '#core/cost/prices.ts';
+import { wantsChainFiles } from '#core/members/delivery.ts';
+import type { Member } from '#core/members/members.ts';
+import { allowsReadBack } from '#core/members/read-back.ts';
+import type { Vault } from '#core/vault.ts';
+import { getChainManifestsPrefix, getChainPrefix, getRecordsPrefix, parseKeyNumber } from '#vault/layout/layout.ts';
+import { readDocument } from '#vault/logs/documents.ts';
+import { HISTORY, readHeadManifest } from '#vault/logs/manifest-log.ts';
+import { listVaultSubfolderNames } from '#vault/logs/manifests.ts';
+import { readOrAddFinding } from '#vault/logs/verify-log.ts';
+import { readMembers } from '#vault/members/members.ts';
 import { type GivenSize, isSizeGiven } from './given-size.ts';
 
 /** A member's bucket on AWS. The member may not be registered yet. */

@@ -1,9 +1,9 @@
-import { findTransition } from '../../../config/aws/cold-storage.ts';
-import type { AnyNode } from '../../../config/nodes.ts';
-import type { Config } from '../../../config/schema.ts';
-import type { ChainLoad } from '../../../core/cost/chain-cost.ts';
-import { estimateMovedChain, estimateMovedSets, type MovedFiles } from '../../../core/cost/cold-storage-cost.ts';
-import type { NodeLoad } from '../../../core/cost/cost.ts';
+import { findTransition } from '#config/aws/cold-storage.ts';
+import type { AnyNode } from '#config/nodes.ts';
+import type { Config } from '#config/schema.ts';
+import type { ChainLoad } from '#core/cost/chain-cost.ts';
+import { estimateMovedChain, estimateMovedSets, type MovedFiles } from '#core/cost/cold-storage-cost.ts';
+import type { NodeLoad } from '#core/cost/cost.ts';
 
 /** What `secondVault.coldStorage` has moved after this many days. `loads` has an entry for each of `nodes`. */
 export function listMovedFiles(

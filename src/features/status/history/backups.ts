@@ -1,7 +1,7 @@
-import { withResolvedTiers } from '../../../vault/access/cold.ts';
-import { type History, readHistory } from '../../../vault/chain/history.ts';
-import { getChainFileKey, getChainPrefix, parseKeyNumber } from '../../../vault/layout/layout.ts';
-import { isKeyOfKind } from '../../../vault/layout/parse-key.ts';
+import { withResolvedTiers } from '#vault/access/cold.ts';
+import { type History, readHistory } from '#vault/chain/history.ts';
+import { getChainFileKey, getChainPrefix, parseKeyNumber } from '#vault/layout/layout.ts';
+import { isKeyOfKind } from '#vault/layout/parse-key.ts';
 import type { VaultContext } from '../../shared/context.ts';
 
 export interface ChainBackups extends Pick<History, 'entries' | 'manifests'> {

@@ -1,8 +1,8 @@
-import { findArchivedNode } from '../../../core/sets/archive.ts';
-import { mapConcurrent } from '../../../io/async/map-concurrent.ts';
-import { hasHistory } from '../../../vault/history/read.ts';
-import { listVaultSubfolderNames } from '../../../vault/logs/manifests.ts';
-import { findNewestManifest } from '../../../vault/sets/newest.ts';
+import { findArchivedNode } from '#core/sets/archive.ts';
+import { mapConcurrent } from '#io/async/map-concurrent.ts';
+import { hasHistory } from '#vault/history/read.ts';
+import { listVaultSubfolderNames } from '#vault/logs/manifests.ts';
+import { findNewestManifest } from '#vault/sets/newest.ts';
 import type { VaultContext } from '../../shared/context.ts';
 import { UsageError } from '../../shared/usage-error.ts';
 

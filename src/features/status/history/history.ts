@@ -1,6 +1,6 @@
-import type { ChainRecord } from '../../../core/chain/chain.ts';
-import { getCanonicalRecords, type History, readHistory } from '../../../vault/chain/history.ts';
-import { listVaultSubfolderNames } from '../../../vault/logs/manifests.ts';
+import type { ChainRecord } from '#core/chain/chain.ts';
+import { getCanonicalRecords, type History, readHistory } from '#vault/chain/history.ts';
+import { listVaultSubfolderNames } from '#vault/logs/manifests.ts';
 import type { VaultContext } from '../../shared/context.ts';
 import { UsageError } from '../../shared/usage-error.ts';
 

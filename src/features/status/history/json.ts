@@ -1,6 +1,6 @@
 import * as z from 'zod';
-import { ChainManifest, ChainRecord } from '../../../core/chain/chain.ts';
-import type { HistoryEntry } from '../../../vault/chain/history.ts';
+import { ChainManifest, ChainRecord } from '#core/chain/chain.ts';
+import type { HistoryEntry } from '#vault/chain/history.ts';
 import type { Json } from '../../shared/json.ts';
 import type { ChainHistory } from './history.ts';
 

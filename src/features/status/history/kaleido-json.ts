@@ -1,5 +1,5 @@
 import * as z from 'zod';
-import type { ChainRecord } from '../../../core/chain/chain.ts';
+import type { ChainRecord } from '#core/chain/chain.ts';
 import type { Json } from '../../shared/json.ts';
 import type { ChainHistory } from './history.ts';
 

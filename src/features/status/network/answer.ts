@@ -1,5 +1,5 @@
-import { type Assessment, type Recovery, type State } from '../../../core/checks/findings.ts';
-import { getNodeState } from '../../../core/checks/verdict.ts';
+import { type Assessment, type Recovery, type State } from '#core/checks/findings.ts';
+import { getNodeState } from '#core/checks/verdict.ts';
 
 /** What the assessment says about one node. */
 export interface NodeAnswer {

@@ -1,8 +1,8 @@
 import * as z from 'zod';
-import { readOrElse } from '../../../core/errors.ts';
-import { DatabaseCopy, isCopyOverdue } from '../../../core/restore/database-copy.ts';
-import type { Vault } from '../../../core/vault.ts';
-import { readOpenCopies } from '../../../vault/records/database-copies.ts';
+import { readOrElse } from '#core/errors.ts';
+import { DatabaseCopy, isCopyOverdue } from '#core/restore/database-copy.ts';
+import type { Vault } from '#core/vault.ts';
+import { readOpenCopies } from '#vault/records/database-copies.ts';
 import type { Context } from '../../shared/context.ts';
 
 export const OpenCopyJson = z.object({

@@ -1,9 +1,9 @@
-import type { SetNode } from '../../../config/nodes.ts';
-import { createCache } from '../../../io/async/cache.ts';
-import { CheckTimedOut, withTimeLimit } from '../../../io/async/time-limit.ts';
-import type { Holder } from '../../../protocols/contracts/fence.ts';
-import { getSetLedger } from '../../../protocols/registry.ts';
-import type { StoredManifest } from '../../../vault/logs/manifests.ts';
+import type { SetNode } from '#config/nodes.ts';
+import { createCache } from '#io/async/cache.ts';
+import { CheckTimedOut, withTimeLimit } from '#io/async/time-limit.ts';
+import type { Holder } from '#protocols/contracts/fence.ts';
+import { getSetLedger } from '#protocols/registry.ts';
+import type { StoredManifest } from '#vault/logs/manifests.ts';
 import { measureLogLagSeconds } from '../../restore/kinds/points.ts';
 import { queryLeftoverDatabases } from '../../restore/survey/leftover-databases.ts';
 import type { Context } from '../../shared/context.ts';

@@ -1,14 +1,14 @@
 import * as z from 'zod';
-import { ChainManifest } from '../../../core/chain/chain.ts';
-import { Backlog, Replaced } from '../../../core/chain/observations.ts';
-import { RecoveryTime } from '../../../core/chain/recovery-time.ts';
-import { Assessment, State } from '../../../core/checks/findings.ts';
-import { LeftoverDatabaseJson } from '../../../core/restore/leftover-databases.ts';
-import { RestoreEntry } from '../../../core/restore/restore-log.ts';
-import { Takeover } from '../../../core/restore/takeover.ts';
-import { DrillRecord, listUnopenedComponents } from '../../../core/sets/drill.ts';
-import { Lease } from '../../../core/sets/manifest.ts';
-import type { Finding } from '../../../core/verify/proof.ts';
+import { ChainManifest } from '#core/chain/chain.ts';
+import { Backlog, Replaced } from '#core/chain/observations.ts';
+import { RecoveryTime } from '#core/chain/recovery-time.ts';
+import { Assessment, State } from '#core/checks/findings.ts';
+import { LeftoverDatabaseJson } from '#core/restore/leftover-databases.ts';
+import { RestoreEntry } from '#core/restore/restore-log.ts';
+import { Takeover } from '#core/restore/takeover.ts';
+import { DrillRecord, listUnopenedComponents } from '#core/sets/drill.ts';
+import { Lease } from '#core/sets/manifest.ts';
+import type { Finding } from '#core/verify/proof.ts';
 import {
   MemberStatusJson,
   toMemberStatusJson,

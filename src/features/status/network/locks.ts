@@ -1,9 +1,9 @@
-import { isChainNode } from '../../../config/order.ts';
-import type { Assessment, Recovery } from '../../../core/checks/findings.ts';
-import { readOrElse } from '../../../core/errors.ts';
-import { mapNodes } from '../../../vault/access/concurrency.ts';
-import { readBackupLock } from '../../../vault/files/locks.ts';
-import { HISTORY, readSealedManifest, SETS } from '../../../vault/logs/manifest-log.ts';
+import { isChainNode } from '#config/order.ts';
+import type { Assessment, Recovery } from '#core/checks/findings.ts';
+import { readOrElse } from '#core/errors.ts';
+import { mapNodes } from '#vault/access/concurrency.ts';
+import { readBackupLock } from '#vault/files/locks.ts';
+import { HISTORY, readSealedManifest, SETS } from '#vault/logs/manifest-log.ts';
 import type { Context } from '../../shared/context.ts';
 
 /** Adds what the store says about the lock of each backup that a restore would take, unless the vault is meant to have none. */

@@ -1,23 +1,23 @@
-import { listChainCompanionNodes } from '../../../config/chain/payloads.ts';
-import { runsOnAws } from '../../../config/from-aws.ts';
-import type { SetNode } from '../../../config/nodes.ts';
-import { isSetNode } from '../../../config/order.ts';
-import { getRestoreAgeLimit } from '../../../config/restore/restore-policy.ts';
-import type { Config } from '../../../config/schema.ts';
-import { getInitialChainSettings, getIntervalSeconds } from '../../../config/sets/every.ts';
-import type { Executions } from '../../../core/aws/executions.ts';
-import { getChainIntervalSeconds } from '../../../core/chain/settings.ts';
-import type { Assessment } from '../../../core/checks/findings.ts';
-import { readOrElse, tryRead } from '../../../core/errors.ts';
-import { formatIsoSeconds } from '../../../core/names.ts';
-import { classifySetAge, type SetAge } from '../../../core/restore/set-age.ts';
-import { getAgeSeconds } from '../../../core/time/age.ts';
-import type { Vault } from '../../../core/vault.ts';
-import { isCantonLedger } from '../../../protocols/canton/ordering.ts';
-import { getProtocol } from '../../../protocols/registry.ts';
-import { mapNodes } from '../../../vault/access/concurrency.ts';
-import { withRequestLimit } from '../../../vault/access/request-limit.ts';
-import { readStoredOrDefaultSettings } from '../../../vault/chain/settings.ts';
+import { listChainCompanionNodes } from '#config/chain/payloads.ts';
+import { runsOnAws } from '#config/from-aws.ts';
+import type { SetNode } from '#config/nodes.ts';
+import { isSetNode } from '#config/order.ts';
+import { getRestoreAgeLimit } from '#config/restore/restore-policy.ts';
+import type { Config } from '#config/schema.ts';
+import { getInitialChainSettings, getIntervalSeconds } from '#config/sets/every.ts';
+import type { Executions } from '#core/aws/executions.ts';
+import { getChainIntervalSeconds } from '#core/chain/settings.ts';
+import type { Assessment } from '#core/checks/findings.ts';
+import { readOrElse, tryRead } from '#core/errors.ts';
+import { formatIsoSeconds } from '#core/names.ts';
+import { classifySetAge, type SetAge } from '#core/restore/set-age.ts';
+import { getAgeSeconds } from '#core/time/age.ts';
+import type { Vault } from '#core/vault.ts';
+import { isCantonLedger } from '#protocols/canton/ordering.ts';
+import { getProtocol } from '#protocols/registry.ts';
+import { mapNodes } from '#vault/access/concurrency.ts';
+import { withRequestLimit } from '#vault/access/request-limit.ts';
+import { readStoredOrDefaultSettings } from '#vault/chain/settings.ts';
 import {
   listRunningExecutions,
   markAbortedExecutionsFailed,

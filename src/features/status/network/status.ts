@@ -1,7 +1,7 @@
-import { isChainNode } from '../../../config/order.ts';
-import type { Assessment } from '../../../core/checks/findings.ts';
-import { isColdFinding } from '../../../core/verify/cold.ts';
-import type { UnreadableMember } from '../../../vault/members/members.ts';
+import { isChainNode } from '#config/order.ts';
+import type { Assessment } from '#core/checks/findings.ts';
+import { isColdFinding } from '#core/verify/cold.ts';
+import type { UnreadableMember } from '#vault/members/members.ts';
 import { createAssessor } from '../../checks/assess.ts';
 import { createVaultReads } from '../../checks/vault-reads.ts';
 import { type JudgedMember, judgeMembers } from '../../members/standing.ts';

@@ -1,8 +1,8 @@
 import * as z from 'zod';
-import { FileCompression } from '../../../core/chain/chain.ts';
-import { VaultRole } from '../../../core/evidence/record.ts';
-import { RDS_LOG_LAG_SECONDS } from '../../../core/restore/points.ts';
-import { SnapshotKind } from '../../../core/snapshots/snapshots.ts';
+import { FileCompression } from '#core/chain/chain.ts';
+import { VaultRole } from '#core/evidence/record.ts';
+import { RDS_LOG_LAG_SECONDS } from '#core/restore/points.ts';
+import { SnapshotKind } from '#core/snapshots/snapshots.ts';
 import type { Json } from '../../shared/json.ts';
 import { CostJson, toCostJson } from '../cost/json.ts';
 import type { NodeBackupPlan } from './node-plan.ts';

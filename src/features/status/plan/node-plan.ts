@@ -1,25 +1,20 @@
-import type { AnyNode } from '../../../config/nodes.ts';
-import { findSharedMoment } from '../../../config/sections/standbys.ts';
-import { getIntervalSeconds } from '../../../config/sets/every.ts';
-import { describeKeepReason, type KeepReason } from '../../../core/decision/keep-reasons.ts';
-import { LedgerholdError } from '../../../core/errors.ts';
-import { ComponentName } from '../../../core/names.ts';
-import { CaptureFailed } from '../../../core/sets/receipts.ts';
-import type { RetentionPolicy } from '../../../core/sets/retention-policy.ts';
-import { SnapshotsUnavailable } from '../../../core/snapshots/janitor.ts';
-import { ForeignVault } from '../../../core/storage/foreign-vault.ts';
-import type { Vault } from '../../../core/vault.ts';
-import { getSetLedger, listNonDatabaseComponents } from '../../../protocols/registry.ts';
-import { describeSnapshotCall } from '../../../protocols/schema/volumes.ts';
-import { NotADocument, UnknownFormat } from '../../../vault/logs/documents.ts';
-import { findNewestSetSeq } from '../../../vault/logs/manifests.ts';
-import { previewNodePass } from '../../../vault/retention/node-pass.ts';
-import {
-  planRetention,
-  type RetentionPlan,
-  RetentionRefused,
-  type RetentionRequest,
-} from '../../../vault/retention/retain.ts';
+import type { AnyNode } from '#config/nodes.ts';
+import { findSharedMoment } from '#config/sections/standbys.ts';
+import { getIntervalSeconds } from '#config/sets/every.ts';
+import { describeKeepReason, type KeepReason } from '#core/decision/keep-reasons.ts';
+import { LedgerholdError } from '#core/errors.ts';
+import { ComponentName } from '#core/names.ts';
+import { CaptureFailed } from '#core/sets/receipts.ts';
+import type { RetentionPolicy } from '#core/sets/retention-policy.ts';
+import { SnapshotsUnavailable } from '#core/snapshots/janitor.ts';
+import { ForeignVault } from '#core/storage/foreign-vault.ts';
+import type { Vault } from '#core/vault.ts';
+import { getSetLedger, listNonDatabaseComponents } from '#protocols/registry.ts';
+import { describeSnapshotCall } from '#protocols/schema/volumes.ts';
+import { NotADocument, UnknownFormat } from '#vault/logs/documents.ts';
+import { findNewestSetSeq } from '#vault/logs/manifests.ts';
+import { previewNodePass } from '#vault/retention/node-pass.ts';
+import { planRetention, type RetentionPlan, RetentionRefused, type RetentionRequest } from '#vault/retention/retain.ts';
 import type { Dumper } from '../../backup/capture/database-capture.ts';
 import { describePinGrowth } from '../../backup/pin-growth.ts';
 import { buildRetentionRequest } from '../../backup/retention-request.ts';

@@ -1,4 +1,4 @@
-import { listVaultSubfolderNames, readReceipts, requireSetBySelector } from '../../../vault/logs/manifests.ts';
+import { listVaultSubfolderNames, readReceipts, requireSetBySelector } from '#vault/logs/manifests.ts';
 import type { VaultContext } from '../../shared/context.ts';
 import { type ReadableSet, takeListedInventory, toReadableSet } from './list.ts';
 import { checkSignaturesIfKeysGiven } from './signatures.ts';

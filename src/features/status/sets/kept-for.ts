@@ -1,8 +1,8 @@
-import { type KeepReason } from '../../../core/decision/keep-reasons.ts';
-import { LedgerholdError } from '../../../core/errors.ts';
-import { getIfChecked } from '../../../core/restore/faults.ts';
-import { keepsAll } from '../../../core/sets/retention-policy.ts';
-import { type Inventory, withHolds } from '../../../vault/sets/inventory.ts';
+import { type KeepReason } from '#core/decision/keep-reasons.ts';
+import { LedgerholdError } from '#core/errors.ts';
+import { getIfChecked } from '#core/restore/faults.ts';
+import { keepsAll } from '#core/sets/retention-policy.ts';
+import { type Inventory, withHolds } from '#vault/sets/inventory.ts';
 import { readRetentionPolicy } from '../../backup/retention-request.ts';
 import { createContext, type VaultContext } from '../../shared/context.ts';
 import { previewRetention } from '../plan/node-plan.ts';

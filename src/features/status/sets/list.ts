@@ -1,13 +1,13 @@
-import { type KeepReason } from '../../../core/decision/keep-reasons.ts';
-import { ignoreError, readOrElse } from '../../../core/errors.ts';
-import { RDS } from '../../../core/kinds/rds.ts';
-import { parseSetSeq } from '../../../core/names.ts';
-import { ColdObject, type Vault } from '../../../core/vault.ts';
-import type { Finding } from '../../../core/verify/proof.ts';
-import { mapAbortable } from '../../../io/async/map-concurrent.ts';
-import { withResolvedTiers } from '../../../vault/access/cold.ts';
-import { NODE_CONCURRENCY } from '../../../vault/access/concurrency.ts';
-import { withRequestLimit } from '../../../vault/access/request-limit.ts';
+import { type KeepReason } from '#core/decision/keep-reasons.ts';
+import { ignoreError, readOrElse } from '#core/errors.ts';
+import { RDS } from '#core/kinds/rds.ts';
+import { parseSetSeq } from '#core/names.ts';
+import { ColdObject, type Vault } from '#core/vault.ts';
+import type { Finding } from '#core/verify/proof.ts';
+import { mapAbortable } from '#io/async/map-concurrent.ts';
+import { withResolvedTiers } from '#vault/access/cold.ts';
+import { NODE_CONCURRENCY } from '#vault/access/concurrency.ts';
+import { withRequestLimit } from '#vault/access/request-limit.ts';
 import {
   isReadable,
   listManifestSeqs,
@@ -15,11 +15,11 @@ import {
   readSetsIncludingUnreadable,
   type StoredSet,
   type UnreadableSet,
-} from '../../../vault/logs/manifests.ts';
-import { listKeyFingerprints, resolveTrustedKeys } from '../../../vault/logs/trust.ts';
-import type { BackupRow, Inventory } from '../../../vault/sets/inventory.ts';
-import { listKeptSeqs } from '../../../vault/sets/kept.ts';
-import { withReadCache } from '../../../vault/verify/read-cache.ts';
+} from '#vault/logs/manifests.ts';
+import { listKeyFingerprints, resolveTrustedKeys } from '#vault/logs/trust.ts';
+import type { BackupRow, Inventory } from '#vault/sets/inventory.ts';
+import { listKeptSeqs } from '#vault/sets/kept.ts';
+import { withReadCache } from '#vault/verify/read-cache.ts';
 import type { ProgressEvent, VaultContext } from '../../shared/context.ts';
 import { identifyVault } from '../../shared/inventory/history.ts';
 import { takeNodeInventory } from '../../shared/inventory/inventory.ts';

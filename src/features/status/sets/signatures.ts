@@ -1,9 +1,9 @@
-import { ignoreError } from '../../../core/errors.ts';
-import { ColdObject } from '../../../core/vault.ts';
-import { mapConcurrent } from '../../../io/async/map-concurrent.ts';
-import { MAX_OPEN_REQUESTS } from '../../../vault/access/request-limit.ts';
-import type { Document } from '../../../vault/logs/documents.ts';
-import { checkTrustedSignature, resolveTrustedKeys } from '../../../vault/logs/trust.ts';
+import { ignoreError } from '#core/errors.ts';
+import { ColdObject } from '#core/vault.ts';
+import { mapConcurrent } from '#io/async/map-concurrent.ts';
+import { MAX_OPEN_REQUESTS } from '#vault/access/request-limit.ts';
+import type { Document } from '#vault/logs/documents.ts';
+import { checkTrustedSignature, resolveTrustedKeys } from '#vault/logs/trust.ts';
 import type { VaultContext } from '../../shared/context.ts';
 
 export type SignatureStatus = Awaited<ReturnType<typeof checkTrustedSignature>>;

@@ -1,4 +1,4 @@
-import { MAX_DUMP_STATEMENT_BYTES } from '../../../core/parsing/input-limits.ts';
+import { MAX_DUMP_STATEMENT_BYTES } from '#core/parsing/input-limits.ts';
 import { DumpDamaged, UnsupportedDump } from '../errors.ts';
 import { decodeRawText } from '../raw-text.ts';
 import {

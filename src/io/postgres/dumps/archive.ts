@@ -1,5 +1,5 @@
 import { createInflate, createZstdDecompress, inflateSync, zstdDecompressSync } from 'node:zlib';
-import type { FactQuery } from '../../../core/sets/facts.ts';
+import type { FactQuery } from '#core/sets/facts.ts';
 import { detachChunkBuffer } from '../../streams/chunks.ts';
 import { DumpDamaged, UnsupportedDump } from '../errors.ts';
 import { type ArchiveHead, readArchiveHead, type TocEntry } from './archive-toc.ts';

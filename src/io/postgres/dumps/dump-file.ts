@@ -1,5 +1,5 @@
 import { stat } from 'node:fs/promises';
-import type { FactQuery } from '../../../core/sets/facts.ts';
+import type { FactQuery } from '#core/sets/facts.ts';
 import { startProgram } from '../../process/program.ts';
 import { CompressionDamaged, FileUnreadable } from '../../system/file-errors.ts';
 import { DumpDamaged, NotADump, UnsupportedDump } from '../errors.ts';

@@ -1,17 +1,17 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { getErrorMessage, ignoreError, LedgerholdError } from '../../../core/errors.ts';
-import { type Instant, toInstant } from '../../../core/names.ts';
-import type { Clock, Progress, ReadPositions } from '../../../core/ports.ts';
+import { getErrorMessage, ignoreError, LedgerholdError } from '#core/errors.ts';
+import { type Instant, toInstant } from '#core/names.ts';
+import type { Clock, Progress, ReadPositions } from '#core/ports.ts';
 import {
   type ConcurrentDumps,
   type DumpJobNotes,
   isLimitedByConnection,
   MIN_RANGED_TABLE_BYTES,
   MIN_RANGED_TABLE_MULTIPLE,
-} from '../../../core/sets/dump-jobs.ts';
-import { addSetback, type DumpPlan, type DumpTimes, planNextDump, toPlanNotes } from '../../../core/sets/dump-plan.ts';
-import { type Artifact, type Captured, CaptureFailed } from '../../../core/sets/receipts.ts';
-import { escapeInvisible } from '../../../core/text/printable.ts';
+} from '#core/sets/dump-jobs.ts';
+import { addSetback, type DumpPlan, type DumpTimes, planNextDump, toPlanNotes } from '#core/sets/dump-plan.ts';
+import { type Artifact, type Captured, CaptureFailed } from '#core/sets/receipts.ts';
+import { escapeInvisible } from '#core/text/printable.ts';
 import { type Connection, type PostgresSource, parseConnection } from '../connection.ts';
 import {
   DatabaseUnavailable,

@@ -1,10 +1,4 @@
-import {
-  FACT_ROWS_LIMIT,
-  type FactAnswer,
-  type FactQuery,
-  type FactRow,
-  type Facts,
-} from '../../../core/sets/facts.ts';
+import { FACT_ROWS_LIMIT, type FactAnswer, type FactQuery, type FactRow, type Facts } from '#core/sets/facts.ts';
 import { UnsupportedDump } from '../errors.ts';
 import { decodeNullableByteString, type Slice, unescapeCopySlice } from './copy-text.ts';
 import { createAllRowsCollector, createMaxPerGroupCollector, type RowCollector } from './row-collectors.ts';

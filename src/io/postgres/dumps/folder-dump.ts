@@ -1,6 +1,6 @@
 import { readdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import type { FactQuery } from '../../../core/sets/facts.ts';
+import type { FactQuery } from '#core/sets/facts.ts';
 import { mapConcurrent } from '../../async/map-concurrent.ts';
 import { FileUnreadable } from '../../system/file-errors.ts';
 import { DumpDamaged, NotADump, UnsupportedDump } from '../errors.ts';

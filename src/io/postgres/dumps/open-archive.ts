@@ -1,6 +1,6 @@
 import { pipeline, Readable } from 'node:stream';
 import { createInflate, createZstdDecompress } from 'node:zlib';
-import { getErrorCode } from '../../../core/errors.ts';
+import { getErrorCode } from '#core/errors.ts';
 import { decompressLz4 } from '../../compression/lz4.ts';
 import { DumpDamaged } from '../errors.ts';
 import { type ByteSink, readBlocks } from './archive.ts';

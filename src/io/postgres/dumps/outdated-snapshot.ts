@@ -1,7 +1,7 @@
-import { ignoreError, type LedgerholdError, tryRead } from '../../../core/errors.ts';
-import { StandbyConflict } from '../../../core/replication/dump-standby.ts';
-import { CaptureFailed } from '../../../core/sets/receipts.ts';
-import { escapeInvisible } from '../../../core/text/printable.ts';
+import { ignoreError, type LedgerholdError, tryRead } from '#core/errors.ts';
+import { StandbyConflict } from '#core/replication/dump-standby.ts';
+import { CaptureFailed } from '#core/sets/receipts.ts';
+import { escapeInvisible } from '#core/text/printable.ts';
 import { DatabaseUnavailable, DumpGaveWay, TableChanged, TableLocked } from '../errors.ts';
 import type { Snapshot } from '../sessions/snapshot.ts';
 import { getSqlState, isUndefinedNameState } from '../sql-state.ts';

@@ -1,7 +1,7 @@
 import type { PGlite } from '@electric-sql/pglite';
-import { getErrorCode } from '../../../core/errors.ts';
-import { toInstant } from '../../../core/names.ts';
-import type { Captured } from '../../../core/sets/receipts.ts';
+import { getErrorCode } from '#core/errors.ts';
+import { toInstant } from '#core/names.ts';
+import type { Captured } from '#core/sets/receipts.ts';
 import { toByteStream } from '../../streams/chunks.ts';
 import { NoPostgresTools } from '../tool-folder.ts';
 import type { DumpOptions } from './dump.ts';

@@ -1,4 +1,4 @@
-import type { FactQuery } from '../../../core/sets/facts.ts';
+import type { FactQuery } from '#core/sets/facts.ts';
 import { DumpDamaged, UnsupportedDump } from '../errors.ts';
 import { createCopyRowReader, createCopyRowSkipper, decodeLatin1BytesAsUtf8 } from './copy-text.ts';
 import { createFactCollector, type FactCollector, type RowSink } from './fold-facts.ts';

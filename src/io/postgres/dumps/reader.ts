@@ -1,5 +1,5 @@
-import type { ByteFilter } from '../../../core/ports.ts';
-import type { FactQuery } from '../../../core/sets/facts.ts';
+import type { ByteFilter } from '#core/ports.ts';
+import type { FactQuery } from '#core/sets/facts.ts';
 import { UnsupportedDump } from '../errors.ts';
 import { createArchiveReader } from './archive.ts';
 import { createPlainDumpReader } from './plain-dump.ts';

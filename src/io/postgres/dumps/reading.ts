@@ -1,4 +1,4 @@
-import type { Facts } from '../../../core/sets/facts.ts';
+import type { Facts } from '#core/sets/facts.ts';
 
 /** A dump's metadata. A field is null if the format does not have it. */
 interface DumpSummary {

@@ -1,4 +1,4 @@
-import { FACT_ROWS_LIMIT } from '../../../core/sets/facts.ts';
+import { FACT_ROWS_LIMIT } from '#core/sets/facts.ts';
 import { cloneSlice, type Slice, toSlice, unescapeCopySlice } from './copy-text.ts';
 
 /** Collects the rows that answer a query. Stops at `FACT_ROWS_LIMIT` plus one, so that an overflow is detectable. */

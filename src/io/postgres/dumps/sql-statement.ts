@@ -1,4 +1,4 @@
-import { MAX_DUMP_STATEMENT_BYTES, MAX_DUMP_STATEMENT_LINES } from '../../../core/parsing/input-limits.ts';
+import { MAX_DUMP_STATEMENT_BYTES, MAX_DUMP_STATEMENT_LINES } from '#core/parsing/input-limits.ts';
 import { UnsupportedDump } from '../errors.ts';
 
 /** The quote that is open at the end of a line: none, a quote character, or the tag of a dollar-quoted text. */

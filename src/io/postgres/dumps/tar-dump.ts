@@ -1,4 +1,4 @@
-import type { FactQuery } from '../../../core/sets/facts.ts';
+import type { FactQuery } from '#core/sets/facts.ts';
 import { countTarPadding, parseTarHeader, TAR_BLOCK_BYTES, type TarHeader } from '../../compression/tar-header.ts';
 import { DumpDamaged, UnsupportedDump } from '../errors.ts';
 import {

@@ -1,7 +1,7 @@
 import { text } from 'node:stream/consumers';
-import { ignoreError } from '../../../core/errors.ts';
-import { CaptureFailed } from '../../../core/sets/receipts.ts';
-import { maskCommand } from '../../../core/text/mask-command.ts';
+import { ignoreError } from '#core/errors.ts';
+import { CaptureFailed } from '#core/sets/receipts.ts';
+import { maskCommand } from '#core/text/mask-command.ts';
 import type { Program, ProgramEnd } from '../../process/program.ts';
 import { type Connection, type PostgresSource, parseConnection } from '../connection.ts';
 import { ToolOlderThanServer } from '../errors.ts';

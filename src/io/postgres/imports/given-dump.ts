@@ -1,8 +1,8 @@
 import { basename } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
-import type { Instant } from '../../../core/names.ts';
-import type { FactQuery } from '../../../core/sets/facts.ts';
-import type { Captured } from '../../../core/sets/receipts.ts';
+import type { Instant } from '#core/names.ts';
+import type { FactQuery } from '#core/sets/facts.ts';
+import type { Captured } from '#core/sets/receipts.ts';
 import { createRowVerifyingArchiveReader } from '../dumps/archive.ts';
 import { CUSTOM_DUMP, type DumpOptions } from '../dumps/dump.ts';
 import { type DumpFileOptions, type DumpFormat, detectDumpFormat, streamDecompressedDump } from '../dumps/dump-file.ts';

@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import type { IncomingMessage } from 'node:http';
 import { buffer } from 'node:stream/consumers';
 import { isNativeError } from 'node:util/types';
-import { defineError } from '../../../core/errors.ts';
+import { defineError } from '#core/errors.ts';
 import { getProcessProxy } from '../../http/process-proxy.ts';
 import { stripUrlCredentials } from '../../http/proxy.ts';
 

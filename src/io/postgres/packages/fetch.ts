@@ -4,7 +4,7 @@ import { Readable } from 'node:stream';
 import { buffer } from 'node:stream/consumers';
 import { promisify } from 'node:util';
 import { zstdDecompress } from 'node:zlib';
-import { defineError } from '../../../core/errors.ts';
+import { defineError } from '#core/errors.ts';
 import { succeeds } from '../../async/succeeds.ts';
 import { createByteReaderForCompressedData } from '../../compression/decompress.ts';
 import { createZstdFrameReader } from '../../compression/zstd-frames.ts';

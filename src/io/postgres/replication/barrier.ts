@@ -1,4 +1,4 @@
-import type { LogPosition, ReplayState } from '../../../core/replication/dump-standby.ts';
+import type { LogPosition, ReplayState } from '#core/replication/dump-standby.ts';
 import { queryRequiredValue } from '../sessions/session.ts';
 import type { Session } from '../sessions/session-port.ts';
 

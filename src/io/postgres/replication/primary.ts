@@ -1,4 +1,4 @@
-import type { Primary } from '../../../core/replication/posture.ts';
+import type { Primary } from '#core/replication/posture.ts';
 import { waitAtMost } from '../../async/time-limit.ts';
 import type { Connection } from '../connection.ts';
 import { queryRequiredValue } from '../sessions/session.ts';

@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { ignoreError } from '../../../core/errors.ts';
-import { CaptureFailed } from '../../../core/sets/receipts.ts';
+import { ignoreError } from '#core/errors.ts';
+import { CaptureFailed } from '#core/sets/receipts.ts';
 import { readAllBytes } from '../../streams/chunks.ts';
 import type { Connection } from '../connection.ts';
 import { createDumpPrograms, type DumpTarget, startPgDump } from '../dumps/programs.ts';

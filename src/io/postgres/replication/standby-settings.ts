@@ -1,4 +1,4 @@
-import type { StandbySettings } from '../../../core/replication/standby-settings.ts';
+import type { StandbySettings } from '#core/replication/standby-settings.ts';
 import type { Connection } from '../connection.ts';
 import { openSession, queryRequiredValue } from '../sessions/session.ts';
 import type { ToolOptions } from '../tools.ts';

@@ -1,16 +1,16 @@
 import { addAbortListener } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { LedgerholdError } from '../../../core/errors.ts';
-import type { Clock } from '../../../core/ports.ts';
+import { LedgerholdError } from '#core/errors.ts';
+import type { Clock } from '#core/ports.ts';
 import {
   judgeStandby,
   STANDBY_WAIT_SECONDS,
   StandbyLagging,
   StandbyUnusable,
   type StandbyVerdict,
-} from '../../../core/replication/dump-standby.ts';
-import { formatBytes } from '../../../core/text/format-bytes.ts';
-import { formatSeconds } from '../../../core/time/format-seconds.ts';
+} from '#core/replication/dump-standby.ts';
+import { formatBytes } from '#core/text/format-bytes.ts';
+import { formatSeconds } from '#core/time/format-seconds.ts';
 import { type Connection, formatHosts } from '../connection.ts';
 import { DatabaseNotReadable, PostgresToolFailed } from '../errors.ts';
 import { openSession } from '../sessions/session.ts';

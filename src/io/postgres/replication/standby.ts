@@ -1,5 +1,5 @@
-import type { QueryFacts } from '../../../core/ports.ts';
-import type { StandbyState } from '../../../core/replication/failover.ts';
+import type { QueryFacts } from '#core/ports.ts';
+import type { StandbyState } from '#core/replication/failover.ts';
 import { type Connection, type PostgresSource, parseConnection } from '../connection.ts';
 import { DatabaseNotReadable } from '../errors.ts';
 import { beginReadOnlySnapshotTransaction, createFactsQuerier } from '../sessions/query-facts.ts';

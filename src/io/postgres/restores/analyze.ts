@@ -1,4 +1,4 @@
-import type { LeftOut } from '../../../core/restore/left-out.ts';
+import type { LeftOut } from '#core/restore/left-out.ts';
 import type { SqlRow } from '../sessions/session-port.ts';
 import { EMPTY_PATH } from './fill.ts';
 import type { LoadOptions } from './load.ts';

@@ -1,4 +1,4 @@
-import type { LeftOut } from '../../../core/restore/left-out.ts';
+import type { LeftOut } from '#core/restore/left-out.ts';
 import { quoteLiteral } from '../sessions/session.ts';
 import type { SqlRow } from '../sessions/session-port.ts';
 import type { StatementRunner } from '../sessions/statement-runner.ts';

@@ -1,5 +1,5 @@
-import type { LeftOut } from '../../../core/restore/left-out.ts';
-import { PROVIDER_ROLES } from '../../../core/sets/slow-dumps.ts';
+import type { LeftOut } from '#core/restore/left-out.ts';
+import { PROVIDER_ROLES } from '#core/sets/slow-dumps.ts';
 import type { TocEntry } from '../dumps/archive-toc.ts';
 import {
   buildOwnerStatements,

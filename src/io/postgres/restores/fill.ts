@@ -1,5 +1,5 @@
-import { isExtension, type LeftOut } from '../../../core/restore/left-out.ts';
-import { quoteShellArg } from '../../../core/text/shell-quote.ts';
+import { isExtension, type LeftOut } from '#core/restore/left-out.ts';
+import { quoteShellArg } from '#core/text/shell-quote.ts';
 import type { TocEntry } from '../dumps/archive-toc.ts';
 import {
   buildOwnerStatements,

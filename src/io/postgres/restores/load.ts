@@ -1,5 +1,5 @@
 import pLimit, { type LimitFunction } from 'p-limit';
-import type { LoadProgress } from '../../../core/restore/progress.ts';
+import type { LoadProgress } from '#core/restore/progress.ts';
 import type { TocEntry } from '../dumps/archive-toc.ts';
 import { formatEntryTitle, formatQualifiedName, splitStatements } from '../dumps/entry-sql.ts';
 import type { DataBlock, OpenedArchive } from '../dumps/open-archive.ts';

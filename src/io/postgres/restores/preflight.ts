@@ -1,5 +1,5 @@
-import type { LeftOut } from '../../../core/restore/left-out.ts';
-import { formatBytes } from '../../../core/text/format-bytes.ts';
+import type { LeftOut } from '#core/restore/left-out.ts';
+import { formatBytes } from '#core/text/format-bytes.ts';
 import { formatPasswordHintIfLoginRole, parseCreatedRole, parseRolesInGrantOrAlterRole } from '../dumps/entry-sql.ts';
 import { unquoteIdentifier } from '../dumps/table-shape.ts';
 import { formatLiftTempFileLimit } from '../failures.ts';

@@ -1,4 +1,4 @@
-import type { LeftOut } from '../../../core/restore/left-out.ts';
+import type { LeftOut } from '#core/restore/left-out.ts';
 import type { TocEntry } from '../dumps/archive-toc.ts';
 import {
   buildCreateLoginRoleSql,

@@ -1,5 +1,5 @@
-import type { LeftOut } from '../../../core/restore/left-out.ts';
-import type { RowCounts } from '../../../core/sets/comparison.ts';
+import type { LeftOut } from '#core/restore/left-out.ts';
+import type { RowCounts } from '#core/sets/comparison.ts';
 import type { TocEntry } from '../dumps/archive-toc.ts';
 import { formatEntryTitle, formatQualifiedName } from '../dumps/entry-sql.ts';
 import type { OpenedArchive } from '../dumps/open-archive.ts';

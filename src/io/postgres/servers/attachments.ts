@@ -1,4 +1,4 @@
-import type { LeftOut } from '../../../core/restore/left-out.ts';
+import type { LeftOut } from '#core/restore/left-out.ts';
 import { quoteLiteral } from '../sessions/session.ts';
 import type { Session } from '../sessions/session-port.ts';
 

@@ -1,4 +1,4 @@
-import { CaptureFailed } from '../../../core/sets/receipts.ts';
+import { CaptureFailed } from '#core/sets/receipts.ts';
 import { type OwnedSession, quoteLiteral } from '../sessions/session.ts';
 import type { Session, SqlRow } from '../sessions/session-port.ts';
 

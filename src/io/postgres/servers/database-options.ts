@@ -1,4 +1,4 @@
-import type { LeftOut } from '../../../core/restore/left-out.ts';
+import type { LeftOut } from '#core/restore/left-out.ts';
 import type { ArchiveHead, TocEntry } from '../dumps/archive-toc.ts';
 import { splitStatements } from '../dumps/entry-sql.ts';
 import { unquoteIdentifier } from '../dumps/table-shape.ts';

@@ -1,6 +1,6 @@
-import { defineError, ignoreError } from '../../../core/errors.ts';
-import type { LeftOut } from '../../../core/restore/left-out.ts';
-import type { ListedDatabase } from '../../../core/restore/state.ts';
+import { defineError, ignoreError } from '#core/errors.ts';
+import type { LeftOut } from '#core/restore/left-out.ts';
+import type { ListedDatabase } from '#core/restore/state.ts';
 import { type Connection, type PostgresSource, parseConnection } from '../connection.ts';
 import { DatabaseNotReadable, NoSuchDatabase, PostgresToolFailed } from '../errors.ts';
 import { createClassifiedPostgresError } from '../failures.ts';

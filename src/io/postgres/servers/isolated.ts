@@ -1,7 +1,7 @@
 import type { PGlite } from '@electric-sql/pglite';
-import { LedgerholdError } from '../../../core/errors.ts';
-import { isExtension, isMissingRequiredObject, isPermission, type LeftOut } from '../../../core/restore/left-out.ts';
-import type { FactQuery, Facts } from '../../../core/sets/facts.ts';
+import { LedgerholdError } from '#core/errors.ts';
+import { isExtension, isMissingRequiredObject, isPermission, type LeftOut } from '#core/restore/left-out.ts';
+import type { FactQuery, Facts } from '#core/sets/facts.ts';
 import { type PostgresSource, parseConnection } from '../connection.ts';
 import { parseCopyLine } from '../dumps/copy-text.ts';
 import { parseRequiredRoles } from '../dumps/entry-sql.ts';

@@ -1,5 +1,5 @@
-import { LedgerholdError } from '../../../core/errors.ts';
-import type { LeftOut } from '../../../core/restore/left-out.ts';
+import { LedgerholdError } from '#core/errors.ts';
+import type { LeftOut } from '#core/restore/left-out.ts';
 import type { Session } from '../sessions/session-port.ts';
 import { getSqlState } from '../sql-state.ts';
 import type { CreateDatabaseOptions } from './database-options.ts';

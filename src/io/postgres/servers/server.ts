@@ -2,7 +2,7 @@ import { randomBytes } from 'node:crypto';
 import { chown, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { defineError, getErrorMessage } from '../../../core/errors.ts';
+import { defineError, getErrorMessage } from '#core/errors.ts';
 import { runProgram } from '../../process/program.ts';
 import {
   formatInstallRemedy,

@@ -1,4 +1,4 @@
-import { CaptureFailed } from '../../../core/sets/receipts.ts';
+import { CaptureFailed } from '#core/sets/receipts.ts';
 import { queryRequiredValue, quoteLiteral } from './session.ts';
 import type { Session } from './session-port.ts';
 

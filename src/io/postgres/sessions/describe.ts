@@ -1,4 +1,4 @@
-import { PROVIDER_ROLES } from '../../../core/sets/slow-dumps.ts';
+import { PROVIDER_ROLES } from '#core/sets/slow-dumps.ts';
 import { quoteIdentifier } from '../quote.ts';
 import { formatDatabaseOptions, queryDatabaseOptions } from '../servers/database-options.ts';
 import { queryRequiredValue, quoteLiteral } from './session.ts';

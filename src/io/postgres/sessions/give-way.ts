@@ -1,6 +1,6 @@
 import { setTimeout } from 'node:timers/promises';
-import type { CaptureFailed } from '../../../core/sets/receipts.ts';
-import { escapeInvisible } from '../../../core/text/printable.ts';
+import type { CaptureFailed } from '#core/sets/receipts.ts';
+import { escapeInvisible } from '#core/text/printable.ts';
 import type { Connection } from '../connection.ts';
 import { DumpGaveWay } from '../errors.ts';
 import type { Session, SqlRow } from './session-port.ts';

@@ -1,6 +1,6 @@
-import { getErrorMessage } from '../../../core/errors.ts';
-import { CaptureFailed } from '../../../core/sets/receipts.ts';
-import { escapeInvisible } from '../../../core/text/printable.ts';
+import { getErrorMessage } from '#core/errors.ts';
+import { CaptureFailed } from '#core/sets/receipts.ts';
+import { escapeInvisible } from '#core/text/printable.ts';
 import type { Connection } from '../connection.ts';
 import { TableLocked } from '../errors.ts';
 import { getSqlState, LOCK_NOT_AVAILABLE } from '../sql-state.ts';

@@ -1,5 +1,5 @@
-import type { QueryFacts } from '../../../core/ports.ts';
-import { FACT_ROWS_LIMIT, type FactAnswer, type FactQuery, type Facts } from '../../../core/sets/facts.ts';
+import type { QueryFacts } from '#core/ports.ts';
+import { FACT_ROWS_LIMIT, type FactAnswer, type FactQuery, type Facts } from '#core/sets/facts.ts';
 import { buildSortedRowsAnswer, getNeededColumns, getQueriedColumns, sortAnswers } from '../dumps/fold-facts.ts';
 import { quoteIdentifier } from '../quote.ts';
 import { applySupportedSettings, quoteLiteral } from './session.ts';

@@ -1,4 +1,4 @@
-import { CaptureFailed } from '../../../core/sets/receipts.ts';
+import { CaptureFailed } from '#core/sets/receipts.ts';
 import type { Connection } from '../connection.ts';
 import { connectWithCurrentLogin } from '../login.ts';
 import type { ToolOptions } from '../tools.ts';

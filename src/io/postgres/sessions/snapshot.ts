@@ -1,7 +1,7 @@
-import { readOrElse } from '../../../core/errors.ts';
-import type { QueryFacts } from '../../../core/ports.ts';
-import type { CaptureFailed } from '../../../core/sets/receipts.ts';
-import { ReplicaSource } from '../../../core/sets/waves.ts';
+import { readOrElse } from '#core/errors.ts';
+import type { QueryFacts } from '#core/ports.ts';
+import type { CaptureFailed } from '#core/sets/receipts.ts';
+import { ReplicaSource } from '#core/sets/waves.ts';
 import type { Connection } from '../connection.ts';
 import type { ToolOptions } from '../tools.ts';
 import { queryDatabaseNotesForReceipt } from './describe.ts';

@@ -1,5 +1,5 @@
 import { isNativeError } from 'node:util/types';
-import { CaptureFailed } from '../../../core/sets/receipts.ts';
+import { CaptureFailed } from '#core/sets/receipts.ts';
 import type { Connection } from '../connection.ts';
 import { quoteIdentifier } from '../quote.ts';
 import { getSqlState, type SqlRejection } from '../sql-state.ts';

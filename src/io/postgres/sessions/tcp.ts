@@ -3,8 +3,8 @@ import { type ConnectionOptions, checkServerIdentity, createSecureContext } from
 import { isNativeError } from 'node:util/types';
 import pLimit from 'p-limit';
 import pg from 'pg';
-import { getErrorCode } from '../../../core/errors.ts';
-import { BadPostgresSource } from '../../../core/parsing/postgres-source.ts';
+import { getErrorCode } from '#core/errors.ts';
+import { BadPostgresSource } from '#core/parsing/postgres-source.ts';
 import { waitAtMost } from '../../async/time-limit.ts';
 import { type ClientCertificate, CONNECT_TIMEOUT_SECONDS, type Connection, KEEPALIVE_SECONDS } from '../connection.ts';
 import { createClassifiedPostgresError, NO_PASSWORD } from '../failures.ts';

@@ -1,4 +1,4 @@
-import { formatCount } from '../../../core/text/format-count.ts';
+import { formatCount } from '#core/text/format-count.ts';
 import { waitAtMost } from '../../async/time-limit.ts';
 import type { Connection } from '../connection.ts';
 import { DatabaseUnavailable } from '../errors.ts';

@@ -1,8 +1,8 @@
 import { isDeepStrictEqual } from 'node:util';
-import type { ArchivedTimeline } from '../../../core/restore/live-timeline.ts';
-import { parseLsn } from '../../../core/restore/lsn.ts';
-import type { ArchivingServer } from '../../../core/restore/server-lineage.ts';
-import type { ServerRecovery } from '../../../core/restore/server-steps.ts';
+import type { ArchivedTimeline } from '#core/restore/live-timeline.ts';
+import { parseLsn } from '#core/restore/lsn.ts';
+import type { ArchivingServer } from '#core/restore/server-lineage.ts';
+import type { ServerRecovery } from '#core/restore/server-steps.ts';
 import type { ArchiveListing } from './archive-listing.ts';
 import { ArchiveLost, type Backrest, type Info, type LogFolder } from './backrest.ts';
 import { isWalSegment } from './records.ts';

@@ -1,4 +1,4 @@
-import { RECOVERY_TARGETS } from '../../../core/restore/server-steps.ts';
+import { RECOVERY_TARGETS } from '#core/restore/server-steps.ts';
 import { quoteLiteral } from '../sessions/session.ts';
 import { type Session } from '../sessions/session-port.ts';
 

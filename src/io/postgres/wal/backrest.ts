@@ -1,7 +1,7 @@
 import { Readable } from 'node:stream';
 import { StringDecoder } from 'node:string_decoder';
 import * as z from 'zod';
-import { defineError } from '../../../core/errors.ts';
+import { defineError } from '#core/errors.ts';
 import { decompressBzip2 } from '../../compression/bzip2.ts';
 import { decompressStream, detectCompression } from '../../compression/decompress.ts';
 import { decompressLz4 } from '../../compression/lz4.ts';

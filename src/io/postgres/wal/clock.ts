@@ -1,4 +1,4 @@
-import type { ClockRange } from '../../../core/restore/points.ts';
+import type { ClockRange } from '#core/restore/points.ts';
 import { type PostgresSource, parseConnection } from '../connection.ts';
 import { openSession } from '../sessions/session.ts';
 

@@ -1,7 +1,7 @@
 import { rm, writeFile } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
-import type { PgBackRestNeeds } from '../../../core/sets/pgbackrest-needs.ts';
-import { quoteShellArg as quote } from '../../../core/text/shell-quote.ts';
+import type { PgBackRestNeeds } from '#core/sets/pgbackrest-needs.ts';
+import { quoteShellArg as quote } from '#core/text/shell-quote.ts';
 import { followConfigFiles } from './needs.ts';
 import type { ServerShell } from './server-shell.ts';
 import { encodeServerText } from './server-text.ts';

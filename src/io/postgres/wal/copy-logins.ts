@@ -1,4 +1,4 @@
-import type { PgBackRestReference } from '../../../core/sets/pgbackrest.ts';
+import type { PgBackRestReference } from '#core/sets/pgbackrest.ts';
 import { parseConnection } from '../connection.ts';
 import type { DatabaseLogin } from '../servers/isolated.ts';
 import { openSession } from '../sessions/session.ts';

@@ -1,8 +1,8 @@
 import { dirname, resolve } from 'node:path/posix';
 import * as z from 'zod';
-import { defineError } from '../../../core/errors.ts';
-import type { PgBackRestNeeds } from '../../../core/sets/pgbackrest-needs.ts';
-import { quoteShellArg as quote } from '../../../core/text/shell-quote.ts';
+import { defineError } from '#core/errors.ts';
+import type { PgBackRestNeeds } from '#core/sets/pgbackrest-needs.ts';
+import { quoteShellArg as quote } from '#core/text/shell-quote.ts';
 import { PgBackRestDamaged } from './dead-server.ts';
 import { PgBackRestFailed, type Repository, type RepositoryOptions, runPgBackRest } from './repository.ts';
 import type { ServerShell } from './server-shell.ts';

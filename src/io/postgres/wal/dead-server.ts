@@ -1,4 +1,4 @@
-import { defineError, LedgerholdError } from '../../../core/errors.ts';
+import { defineError, LedgerholdError } from '#core/errors.ts';
 import { lacksResources } from '../../process/resources.ts';
 import { NoSuchDatabase } from '../errors.ts';
 import { ThrowawayPostgresFailed } from '../servers/server.ts';

@@ -1,4 +1,4 @@
-import { formatIsoSeconds } from '../../../core/names.ts';
+import { formatIsoSeconds } from '#core/names.ts';
 
 /** A client that connects too early causes such a line. */
 const REFUSED_CONNECTION = /the database system is/;

@@ -1,13 +1,13 @@
 import { dirname, resolve } from 'node:path/posix';
-import { defineError } from '../../../core/errors.ts';
+import { defineError } from '#core/errors.ts';
 import {
   addKeptSettings,
   formatSettings,
   type PgBackRestNeeds,
   resolveSettings,
   type Setting,
-} from '../../../core/sets/pgbackrest-needs.ts';
-import { quoteShellArg as quote } from '../../../core/text/shell-quote.ts';
+} from '#core/sets/pgbackrest-needs.ts';
+import { quoteShellArg as quote } from '#core/text/shell-quote.ts';
 import { extractStartSettings } from './config-values.ts';
 import { readServerFiles, type ServerShell } from './server-shell.ts';
 

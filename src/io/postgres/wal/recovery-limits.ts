@@ -1,4 +1,4 @@
-import { quoteShellArg as quote } from '../../../core/text/shell-quote.ts';
+import { quoteShellArg as quote } from '#core/text/shell-quote.ts';
 import type { ConfigValues } from './config-values.ts';
 import type { ServerShell } from './server-shell.ts';
 

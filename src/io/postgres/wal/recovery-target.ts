@@ -1,5 +1,5 @@
-import { formatLsn } from '../../../core/restore/lsn.ts';
-import type { ServerRecovery } from '../../../core/restore/server-steps.ts';
+import { formatLsn } from '#core/restore/lsn.ts';
+import type { ServerRecovery } from '#core/restore/server-steps.ts';
 import {
   findLaterCommitBefore,
   findStopPoint,

@@ -1,7 +1,7 @@
 import { dirname } from 'node:path/posix';
-import type { PositionStop } from '../../../core/restore/log-stop.ts';
-import { RESTORED_TO, type ServerRecovery } from '../../../core/restore/server-steps.ts';
-import { quoteShellArg as quote } from '../../../core/text/shell-quote.ts';
+import type { PositionStop } from '#core/restore/log-stop.ts';
+import { RESTORED_TO, type ServerRecovery } from '#core/restore/server-steps.ts';
+import { quoteShellArg as quote } from '#core/text/shell-quote.ts';
 import { type PostgresSource, parseConnection } from '../connection.ts';
 import { openSession } from '../sessions/session.ts';
 import { findPgCtl } from './data-folder.ts';

@@ -1,9 +1,9 @@
 import * as z from 'zod';
-import { parseLsn } from '../../../core/restore/lsn.ts';
-import { formatPgBackRestId, formatRepository } from '../../../core/sets/pgbackrest.ts';
-import { defineCaptureFailure } from '../../../core/sets/receipts.ts';
-import type { ManagedVolumeSnapshot, VolumeAttempt, VolumeJanitor } from '../../../core/sets/volumes.ts';
-import { maskArguments } from '../../../core/text/mask-command.ts';
+import { parseLsn } from '#core/restore/lsn.ts';
+import { formatPgBackRestId, formatRepository } from '#core/sets/pgbackrest.ts';
+import { defineCaptureFailure } from '#core/sets/receipts.ts';
+import type { ManagedVolumeSnapshot, VolumeAttempt, VolumeJanitor } from '#core/sets/volumes.ts';
+import { maskArguments } from '#core/text/mask-command.ts';
 import { runProgram } from '../../process/program.ts';
 import { type PostgresSource, parseConnection } from '../connection.ts';
 import { openSession, queryRequiredValue } from '../sessions/session.ts';

@@ -1,4 +1,4 @@
-import { RESTORED_TO } from '../../../core/restore/server-steps.ts';
+import { RESTORED_TO } from '#core/restore/server-steps.ts';
 import { type PostgresSource, parseConnection } from '../connection.ts';
 import { openSession } from '../sessions/session.ts';
 

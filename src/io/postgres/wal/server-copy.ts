@@ -1,10 +1,10 @@
 import { randomBytes } from 'node:crypto';
 import { mkdir, mkdtemp, readdir, readFile, rm, symlink, writeFile } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
-import { defineError } from '../../../core/errors.ts';
-import type { PgBackRestReference } from '../../../core/sets/pgbackrest.ts';
-import { formatSettings, type PgBackRestNeeds } from '../../../core/sets/pgbackrest-needs.ts';
-import { quoteShellArg as quote } from '../../../core/text/shell-quote.ts';
+import { defineError } from '#core/errors.ts';
+import type { PgBackRestReference } from '#core/sets/pgbackrest.ts';
+import { formatSettings, type PgBackRestNeeds } from '#core/sets/pgbackrest-needs.ts';
+import { quoteShellArg as quote } from '#core/text/shell-quote.ts';
 import { memoizeFirstCall } from '../../async/memoize.ts';
 import { lacksResources } from '../../process/resources.ts';
 import { type ServerProcess, tryStartServer } from '../servers/process.ts';

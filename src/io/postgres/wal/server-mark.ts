@@ -1,4 +1,4 @@
-import { SYSTEM_ID_NOTE, WAL_SEGMENT_NOTE } from '../../../core/restore/server-lineage.ts';
+import { SYSTEM_ID_NOTE, WAL_SEGMENT_NOTE } from '#core/restore/server-lineage.ts';
 import { type PostgresSource, parseConnection } from '../connection.ts';
 import { openSession, queryRequiredValue } from '../sessions/session.ts';
 import type { ToolOptions } from '../tools.ts';

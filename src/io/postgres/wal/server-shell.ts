@@ -1,4 +1,4 @@
-import { defineCaptureFailure } from '../../../core/sets/receipts.ts';
+import { defineCaptureFailure } from '#core/sets/receipts.ts';
 import { runProgram } from '../../process/program.ts';
 import type { Stanza } from './backrest.ts';
 import type { RepositoryOptions } from './repository.ts';

@@ -1,4 +1,4 @@
-import { quoteShellArg as quote } from '../../../core/text/shell-quote.ts';
+import { quoteShellArg as quote } from '#core/text/shell-quote.ts';
 import type { ServerShell } from './server-shell.ts';
 
 // Renames the old server's files, so that neither a restore nor its replay of the log writes into them.

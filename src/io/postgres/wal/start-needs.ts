@@ -1,7 +1,7 @@
 import { resolve } from 'node:path/posix';
-import { defineError } from '../../../core/errors.ts';
-import type { PgBackRestNeeds } from '../../../core/sets/pgbackrest-needs.ts';
-import { quoteShellArg as quote } from '../../../core/text/shell-quote.ts';
+import { defineError } from '#core/errors.ts';
+import type { PgBackRestNeeds } from '#core/sets/pgbackrest-needs.ts';
+import { quoteShellArg as quote } from '#core/text/shell-quote.ts';
 import { type ConfigValues, resolveConfigValues } from './config-values.ts';
 import { findMainConfigFile, followConfigFiles } from './needs.ts';
 import { readServerFiles, type ServerShell } from './server-shell.ts';

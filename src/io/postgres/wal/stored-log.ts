@@ -1,4 +1,4 @@
-import { formatLsn } from '../../../core/restore/lsn.ts';
+import { formatLsn } from '#core/restore/lsn.ts';
 import { type Commit, type SegmentContents, scanSegment } from './segment.ts';
 
 /** A WAL segment in an archive. */

@@ -1,4 +1,4 @@
-import { parseLsn } from '../../../core/restore/lsn.ts';
+import { parseLsn } from '#core/restore/lsn.ts';
 
 // WAL segment names and positions. A segment's name is its timeline and its number, in 24 hexadecimal digits.
 

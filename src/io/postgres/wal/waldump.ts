@@ -1,6 +1,6 @@
-import type { ListedCommit, LogStop } from '../../../core/restore/log-stop.ts';
-import { formatLsn, parseLsn } from '../../../core/restore/lsn.ts';
-import { quoteShellArg as quote } from '../../../core/text/shell-quote.ts';
+import type { ListedCommit, LogStop } from '#core/restore/log-stop.ts';
+import { formatLsn, parseLsn } from '#core/restore/lsn.ts';
+import { quoteShellArg as quote } from '#core/text/shell-quote.ts';
 import { LONG_TIMEOUT_SECONDS } from './repository.ts';
 import type { ServerShell } from './server-shell.ts';
 import { parseSegmentStart } from './timelines.ts';

@@ -1,7 +1,7 @@
 import * as z from 'zod';
-import { ignoreError } from '../../../core/errors.ts';
-import type { QueryFacts } from '../../../core/ports.ts';
-import type { KnownReading } from '../../../core/sets/positions.ts';
+import { ignoreError } from '#core/errors.ts';
+import type { QueryFacts } from '#core/ports.ts';
+import type { KnownReading } from '#core/sets/positions.ts';
 import { PositionUnclear, requireSingleRow, requireTableRows, requireText } from '../../shared/tables.ts';
 import { listNestedFields } from '../protobuf.ts';
 

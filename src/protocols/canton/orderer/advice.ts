@@ -1,4 +1,4 @@
-import { formatSeconds } from '../../../core/time/format-seconds.ts';
+import { formatSeconds } from '#core/time/format-seconds.ts';
 import {
   ALLOCATE_PARTY,
   describeHang,

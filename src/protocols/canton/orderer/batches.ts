@@ -1,5 +1,5 @@
-import { quoteLiteral } from '../../../io/postgres/sessions/session.ts';
-import type { Session } from '../../../io/postgres/sessions/session-port.ts';
+import { quoteLiteral } from '#io/postgres/sessions/session.ts';
+import type { Session } from '#io/postgres/sessions/session-port.ts';
 import { findTable } from './blocks.ts';
 
 // A block only names its batches of requests. Outside a state transfer, an orderer asks for a batch only the sequencers

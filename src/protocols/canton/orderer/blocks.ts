@@ -1,4 +1,4 @@
-import type { Session } from '../../../io/postgres/sessions/session-port.ts';
+import type { Session } from '#io/postgres/sessions/session-port.ts';
 
 // Sequencers that have forked reach equal heights. Only the times of their blocks differ.
 

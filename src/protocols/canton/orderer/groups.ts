@@ -1,5 +1,5 @@
-import { findOwnGeneration, isOutOfService } from '../../../core/sets/generations.ts';
-import type { KnownReading } from '../../../core/sets/positions.ts';
+import { findOwnGeneration, isOutOfService } from '#core/sets/generations.ts';
+import type { KnownReading } from '#core/sets/positions.ts';
 import type { RestartState } from './state.ts';
 
 /** What is known about a sequencer from its own database. */

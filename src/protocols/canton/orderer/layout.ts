@@ -1,5 +1,5 @@
-import type { Reader } from '../../../core/sets/positions.ts';
-import { findSharedSnapshot, type Ordering, sortIntoWaves } from '../../../core/sets/waves.ts';
+import type { Reader } from '#core/sets/positions.ts';
+import { findSharedSnapshot, type Ordering, sortIntoWaves } from '#core/sets/waves.ts';
 import { cantonOrdering } from '../ordering.ts';
 import { NO_TOPOLOGY_CHANGE, ORDERER_GUIDE, SAFE_LAYOUTS } from './messages.ts';
 import { listOrdererPairs, listSplitPairs } from './pairs.ts';

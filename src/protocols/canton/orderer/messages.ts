@@ -1,5 +1,5 @@
-import { formatCount } from '../../../core/text/format-count.ts';
-import { formatSeconds } from '../../../core/time/format-seconds.ts';
+import { formatCount } from '#core/text/format-count.ts';
+import { formatSeconds } from '#core/time/format-seconds.ts';
 import { getSilenceSeconds, type HangCause } from './restart.ts';
 
 // The sentences that `backup`, `status`, the plan, the run and restore tests share.

@@ -1,4 +1,4 @@
-import type { QueryFacts } from '../../../core/ports.ts';
+import type { QueryFacts } from '#core/ports.ts';
 import { predictRestart } from './restart.ts';
 import { queryRestartState } from './state.ts';
 

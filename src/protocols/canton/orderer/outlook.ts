@@ -1,10 +1,10 @@
-import { findOwnGeneration, isOutOfService } from '../../../core/sets/generations.ts';
-import type { Manifest } from '../../../core/sets/manifest.ts';
-import { getReadingWithMembers } from '../../../core/sets/noted-members.ts';
-import { getReadingIfKnown, type KnownReading, type Reader } from '../../../core/sets/positions.ts';
-import { getObservedReading } from '../../../core/sets/probed.ts';
-import { getQuorumSize } from '../../../core/sets/quorums.ts';
-import type { EndReceipt } from '../../../core/sets/receipts.ts';
+import { findOwnGeneration, isOutOfService } from '#core/sets/generations.ts';
+import type { Manifest } from '#core/sets/manifest.ts';
+import { getReadingWithMembers } from '#core/sets/noted-members.ts';
+import { getReadingIfKnown, type KnownReading, type Reader } from '#core/sets/positions.ts';
+import { getObservedReading } from '#core/sets/probed.ts';
+import { getQuorumSize } from '#core/sets/quorums.ts';
+import type { EndReceipt } from '#core/sets/receipts.ts';
 import type { Protocol } from '../../protocol.ts';
 import { omitInactivePeers } from './active-sequencers.ts';
 import { listOrdererPairs, type OrdererPair } from './pairs.ts';

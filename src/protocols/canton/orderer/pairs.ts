@@ -1,4 +1,4 @@
-import type { Reader } from '../../../core/sets/positions.ts';
+import type { Reader } from '#core/sets/positions.ts';
 
 export const SEQUENCER = 'sequencer';
 export const ORDERER = 'cantonbft';

@@ -1,4 +1,4 @@
-import { formatCount } from '../../../core/text/format-count.ts';
+import { formatCount } from '#core/text/format-count.ts';
 import type { BlockDifference } from './blocks.ts';
 import { ORDERER_GUIDE } from './messages.ts';
 import { MAX_EPOCHS_APART, type QuorumProblem, type Standing, TESTED_SEQUENCERS } from './quorum.ts';

@@ -1,5 +1,5 @@
-import type { KnownReading } from '../../../core/sets/positions.ts';
-import { getQuorumSize, getWeakQuorumSize } from '../../../core/sets/quorums.ts';
+import type { KnownReading } from '#core/sets/positions.ts';
+import { getQuorumSize, getWeakQuorumSize } from '#core/sets/quorums.ts';
 import type { RestartState } from './state.ts';
 
 // The rules for a synchronizer with several sequencers. See spec/ledgers/orderer.md.

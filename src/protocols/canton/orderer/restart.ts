@@ -1,5 +1,5 @@
-import { findOwnGeneration } from '../../../core/sets/generations.ts';
-import type { KnownReading } from '../../../core/sets/positions.ts';
+import { findOwnGeneration } from '#core/sets/generations.ts';
+import type { KnownReading } from '#core/sets/positions.ts';
 import type { OrdererState, SequencerState } from './state.ts';
 
 /** Why a sequencer never delivers another block. The numbers are those of the rules in spec/ledgers/orderer.md. */

@@ -1,8 +1,8 @@
 import * as z from 'zod';
-import { tryParseJson } from '../../../core/parsing/json.ts';
-import type { QueryFacts } from '../../../core/ports.ts';
-import type { FactQuery, FactRow, Facts } from '../../../core/sets/facts.ts';
-import { parseGeneration } from '../../../core/sets/generations.ts';
+import { tryParseJson } from '#core/parsing/json.ts';
+import type { QueryFacts } from '#core/ports.ts';
+import type { FactQuery, FactRow, Facts } from '#core/sets/facts.ts';
+import { parseGeneration } from '#core/sets/generations.ts';
 import { hasRows, PositionUnclear, requireInteger, requireSingleRow, requireTableRows } from '../../shared/tables.ts';
 import { readUnlessPositionUnclear } from '../relations.ts';
 import { ActiveSequencers } from './active-sequencers.ts';

@@ -1,4 +1,4 @@
-import { MAX_BLOCK_LIST_ITEMS } from '../../../core/parsing/input-limits.ts';
+import { MAX_BLOCK_LIST_ITEMS } from '#core/parsing/input-limits.ts';
 import { RlpInvalid } from '../errors.ts';
 
 /**

@@ -1,4 +1,4 @@
-import type { LedgerholdError } from '../../../core/errors.ts';
+import type { LedgerholdError } from '#core/errors.ts';
 import { BlockDamaged, ChainBroken, describeUncertainHash, HashRuleUnclear, RlpInvalid } from '../errors.ts';
 import type { ChainFileReport, ChainProblem, LastBlock } from '../report.ts';
 import { createBodyAgainstHeaderChecker } from './body.ts';

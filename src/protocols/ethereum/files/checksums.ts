@@ -1,7 +1,7 @@
 import { dirname, relative, resolve } from 'node:path';
-import { defineError } from '../../../core/errors.ts';
-import type { ByteReader } from '../../../io/compression/byte-reader.ts';
-import { tapSha256 } from '../../../io/crypto/hash-stream.ts';
+import { defineError } from '#core/errors.ts';
+import type { ByteReader } from '#io/compression/byte-reader.ts';
+import { tapSha256 } from '#io/crypto/hash-stream.ts';
 import type { HistoryProblem } from '../history.ts';
 
 /** The files in a folder do not match that folder's checksum list. */

@@ -1,6 +1,6 @@
 import { basename } from 'node:path';
-import { MAX_ERA_RECORD_BYTES } from '../../../core/parsing/input-limits.ts';
-import { createByteReader } from '../../../io/compression/byte-reader.ts';
+import { MAX_ERA_RECORD_BYTES } from '#core/parsing/input-limits.ts';
+import { createByteReader } from '#io/compression/byte-reader.ts';
 import { isSameHash, type Keccak, toHex } from '../blocks/keccak.ts';
 import { createEmptyBlockLayout, FIELD, getFieldBytes, parseHeaderOffsetsIntoLayout } from '../blocks/layout.ts';
 import { createListRootHasher } from '../blocks/list-root.ts';

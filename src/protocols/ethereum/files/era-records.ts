@@ -1,4 +1,4 @@
-import type { ByteReader } from '../../../io/compression/byte-reader.ts';
+import type { ByteReader } from '#io/compression/byte-reader.ts';
 import { ChainFileDamaged } from '../errors.ts';
 import { OtherForm } from './other-formats.ts';
 import { type RecordHead, readRecordData, readRecordHead, type StoreRecord } from './records.ts';

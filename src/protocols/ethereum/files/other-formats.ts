@@ -1,5 +1,5 @@
-import { defineError } from '../../../core/errors.ts';
-import { quoteShellPath } from '../../../core/text/shell-quote.ts';
+import { defineError } from '#core/errors.ts';
+import { quoteShellPath } from '#core/text/shell-quote.ts';
 
 /** The file is in another format than a block export. That does not mean it is damaged. */
 export const OtherForm = defineError('OtherForm', 'usage', (file: string, { is, remedy }: FileFormat) => [

@@ -1,10 +1,10 @@
 import { stat } from 'node:fs/promises';
-import { type ByteReader, createByteReader } from '../../../io/compression/byte-reader.ts';
-import { decompressBzip2 } from '../../../io/compression/bzip2.ts';
-import { decompressStream, detectCompression, MAGIC_BYTES } from '../../../io/compression/decompress.ts';
-import { openDecompressed, streamRawFileBytes } from '../../../io/compression/decompressed-file.ts';
-import { ArchiveDamaged, isTar, readTarFiles, TarEntryRefused } from '../../../io/compression/tar.ts';
-import { CompressionDamaged } from '../../../io/system/file-errors.ts';
+import { type ByteReader, createByteReader } from '#io/compression/byte-reader.ts';
+import { decompressBzip2 } from '#io/compression/bzip2.ts';
+import { decompressStream, detectCompression, MAGIC_BYTES } from '#io/compression/decompress.ts';
+import { openDecompressed, streamRawFileBytes } from '#io/compression/decompressed-file.ts';
+import { ArchiveDamaged, isTar, readTarFiles, TarEntryRefused } from '#io/compression/tar.ts';
+import { CompressionDamaged } from '#io/system/file-errors.ts';
 import type { Keccak } from '../blocks/keccak.ts';
 import { ChainFileDamaged } from '../errors.ts';
 import type { ChainFileCompression } from '../report.ts';

@@ -1,7 +1,7 @@
 import snappy from 'snappy';
-import { MAX_ERA_RECORD_BYTES } from '../../../core/parsing/input-limits.ts';
-import type { ByteReader } from '../../../io/compression/byte-reader.ts';
-import { computeCrc32c } from '../../../io/crypto/crc32c.ts';
+import { MAX_ERA_RECORD_BYTES } from '#core/parsing/input-limits.ts';
+import type { ByteReader } from '#io/compression/byte-reader.ts';
+import { computeCrc32c } from '#io/crypto/crc32c.ts';
 import { ChainFileDamaged } from '../errors.ts';
 
 /**

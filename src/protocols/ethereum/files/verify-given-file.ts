@@ -1,6 +1,6 @@
-import { MAX_DAMAGED_TAR_FILES } from '../../../core/parsing/input-limits.ts';
-import { streamRawFileBytes } from '../../../io/compression/decompressed-file.ts';
-import { ArchiveDamaged } from '../../../io/compression/tar.ts';
+import { MAX_DAMAGED_TAR_FILES } from '#core/parsing/input-limits.ts';
+import { streamRawFileBytes } from '#io/compression/decompressed-file.ts';
+import { ArchiveDamaged } from '#io/compression/tar.ts';
 import { createBlockVerifier } from '../blocks/verify-blocks.ts';
 import type { ChainFileReport } from '../report.ts';
 import { feedVerifier, type VerifyFileOptions } from '../verify-file.ts';

@@ -1,9 +1,4 @@
-import {
-  type Breach,
-  type ChainPoint,
-  type HeaderFindings,
-  SETTLED_BLOCKS,
-} from '../../../core/chain/genesis-check.ts';
+import { type Breach, type ChainPoint, type HeaderFindings, SETTLED_BLOCKS } from '#core/chain/genesis-check.ts';
 import { type GenesisEditor, openGenesisEditor } from './editor.ts';
 import { MAX_SWITCHES } from './observe.ts';
 import { appliesEarly, findStage, nameStage, type RuleSchedule, readRuleSchedule, type Stage } from './schedule.ts';

@@ -1,4 +1,4 @@
-import { isObject } from '../../../core/parsing/json.ts';
+import { isObject } from '#core/parsing/json.ts';
 import type { Stage } from './schedule.ts';
 
 type Entry = Record<string, unknown>;

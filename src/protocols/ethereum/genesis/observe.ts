@@ -4,7 +4,7 @@ import {
   type HeaderRule,
   type RuleSwitch,
   SETTLED_BLOCKS,
-} from '../../../core/chain/genesis-check.ts';
+} from '#core/chain/genesis-check.ts';
 import {
   type BlockLayout,
   createEmptyBlockLayout,

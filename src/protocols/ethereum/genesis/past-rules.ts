@@ -1,5 +1,5 @@
-import type { ChainPoint } from '../../../core/chain/genesis-check.ts';
-import { isObject } from '../../../core/parsing/json.ts';
+import type { ChainPoint } from '#core/chain/genesis-check.ts';
+import { isObject } from '#core/parsing/json.ts';
 import { getLowercasedGenesisConfig, normalizeRules, type Rules, toCanonicalConfigText } from '../restore/rules.ts';
 import { FIRST_TIMESTAMP, listForks } from '../seals/forks.ts';
 

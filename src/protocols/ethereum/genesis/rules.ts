@@ -1,6 +1,6 @@
-import type { Sha256 } from '../../../core/names.ts';
-import { tryParseJson } from '../../../core/parsing/json.ts';
-import { sha256 } from '../../../io/crypto/digest.ts';
+import type { Sha256 } from '#core/names.ts';
+import { tryParseJson } from '#core/parsing/json.ts';
+import { sha256 } from '#io/crypto/digest.ts';
 import { CLIENTS } from '../clients.ts';
 import { type RuleSchedule, readRuleSchedule } from './schedule.ts';
 

@@ -1,4 +1,4 @@
-import type { ChainPoint } from '../../../core/chain/genesis-check.ts';
+import type { ChainPoint } from '#core/chain/genesis-check.ts';
 import type { Client } from '../clients.ts';
 import { getLowercasedGenesisConfig, isNonZeroConfigValue, normalizeRules, type Rules } from '../restore/rules.ts';
 import { FIRST_TIMESTAMP, listForks } from '../seals/forks.ts';

@@ -5,7 +5,7 @@ import {
   HEADER_RULES,
   type HeaderFindings,
   type HeaderRule,
-} from '../../../core/chain/genesis-check.ts';
+} from '#core/chain/genesis-check.ts';
 import { CLIENT_COMMANDS } from '../restore/client-commands.ts';
 import { FIRST_TIMESTAMP } from '../seals/forks.ts';
 import { type Correction, correctGenesis } from './correct.ts';

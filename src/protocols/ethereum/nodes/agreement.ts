@@ -6,10 +6,10 @@ import {
   type EndEvidence,
   NodeBehind,
   NodeUnavailable,
-} from '../../../core/chain/chain.ts';
-import { LedgerholdError } from '../../../core/errors.ts';
-import { toInstant } from '../../../core/names.ts';
-import type { Clock } from '../../../core/ports.ts';
+} from '#core/chain/chain.ts';
+import { LedgerholdError } from '#core/errors.ts';
+import { toInstant } from '#core/names.ts';
+import type { Clock } from '#core/ports.ts';
 import type { ChainNode } from './chain-node.ts';
 import type { NodeHead } from './chain-source.ts';
 import { type AgreementRule, chooseAgreement } from './quorum.ts';

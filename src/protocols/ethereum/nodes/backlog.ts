@@ -1,7 +1,7 @@
-import { describeValidatorAnswer, type EndEvidence } from '../../../core/chain/chain.ts';
-import type { Backlog } from '../../../core/chain/observations.ts';
-import { readOrElse } from '../../../core/errors.ts';
-import { type Instant, toInstant } from '../../../core/names.ts';
+import { describeValidatorAnswer, type EndEvidence } from '#core/chain/chain.ts';
+import type { Backlog } from '#core/chain/observations.ts';
+import { readOrElse } from '#core/errors.ts';
+import { type Instant, toInstant } from '#core/names.ts';
 import { systemRetryTiming } from '../../shared/retry.ts';
 import { parseBlockLayout } from '../blocks/layout.ts';
 import { readTimestamp, toMilliseconds } from '../blocks/timestamp.ts';

@@ -1,4 +1,4 @@
-import type { RpcOutcome } from '../../../io/http/json-rpc.ts';
+import type { RpcOutcome } from '#io/http/json-rpc.ts';
 import { createJsonToRlpBlockRebuilder } from '../blocks/json-block.ts';
 import type { Keccak } from '../blocks/keccak.ts';
 import { createEmptyBlockLayout, parseBlockOffsetsIntoLayout } from '../blocks/layout.ts';

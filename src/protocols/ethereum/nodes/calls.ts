@@ -1,6 +1,6 @@
-import { markPushback } from '../../../io/async/pushback.ts';
-import type { JsonRpc, RpcBatch, RpcCall, RpcFailure, RpcOutcome } from '../../../io/http/json-rpc.ts';
-import { NotJsonRpc, RpcRefused, RpcUnavailable } from '../../../io/http/json-rpc-errors.ts';
+import { markPushback } from '#io/async/pushback.ts';
+import type { JsonRpc, RpcBatch, RpcCall, RpcFailure, RpcOutcome } from '#io/http/json-rpc.ts';
+import { NotJsonRpc, RpcRefused, RpcUnavailable } from '#io/http/json-rpc-errors.ts';
 import { type NodeRetry, withNetworkRetry } from '../../shared/retry.ts';
 import {
   isBlockNotFound,

@@ -1,6 +1,6 @@
-import { createGuardedHttp, type Http } from '../../../io/http/http.ts';
-import { BodyTooLarge } from '../../../io/http/http-errors.ts';
-import type { OutboundAllowlist } from '../../../io/http/http-guard.ts';
+import { createGuardedHttp, type Http } from '#io/http/http.ts';
+import { BodyTooLarge } from '#io/http/http-errors.ts';
+import type { OutboundAllowlist } from '#io/http/http-guard.ts';
 import { MAX_BLOCK_BYTES } from '../blocks/splitter.ts';
 import { RPC_BODY_BYTES } from './chain-node.ts';
 

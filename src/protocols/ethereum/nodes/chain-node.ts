@@ -1,7 +1,7 @@
-import { LedgerholdError } from '../../../core/errors.ts';
-import { getPacer } from '../../../io/async/pacer.ts';
-import type { Http } from '../../../io/http/http.ts';
-import { createJsonRpcClient, type Endpoint, type RpcOutcome } from '../../../io/http/json-rpc.ts';
+import { LedgerholdError } from '#core/errors.ts';
+import { getPacer } from '#io/async/pacer.ts';
+import type { Http } from '#io/http/http.ts';
+import { createJsonRpcClient, type Endpoint, type RpcOutcome } from '#io/http/json-rpc.ts';
 import { IMMEDIATE_RETRIES, type RetryTiming } from '../../shared/retry.ts';
 import { createKeccak256 } from '../blocks/keccak.ts';
 import {

@@ -1,4 +1,4 @@
-import type { Answer, BlockRef, EndEvidence, FileCompression } from '../../../core/chain/chain.ts';
+import type { Answer, BlockRef, EndEvidence, FileCompression } from '#core/chain/chain.ts';
 import type { SealRules } from '../export-range.ts';
 import type { ChainNode } from './chain-node.ts';
 

@@ -1,5 +1,5 @@
-import { defineError } from '../../../core/errors.ts';
-import type { RpcFailure } from '../../../io/http/json-rpc.ts';
+import { defineError } from '#core/errors.ts';
+import type { RpcFailure } from '#io/http/json-rpc.ts';
 
 /** The node returns a block only as JSON, and the bytes made from it do not match its hash. */
 export const BlockNotRebuilt = defineError('BlockNotRebuilt', 'unknown', (why: string, options?: ErrorOptions) => [

@@ -1,5 +1,5 @@
 import { createECDH } from 'node:crypto';
-import { type LedgerholdError, readOrElse } from '../../../core/errors.ts';
+import { type LedgerholdError, readOrElse } from '#core/errors.ts';
 import { createKeccak256, toHex } from '../blocks/keccak.ts';
 import type { ChainNode } from './chain-node.ts';
 import { fetchConsensusHeader } from './consensus-header.ts';

@@ -1,6 +1,6 @@
 import { createPrivateKey } from 'node:crypto';
-import { tryOrUndefined } from '../../../core/errors.ts';
-import { tryParseJson } from '../../../core/parsing/json.ts';
+import { tryOrUndefined } from '#core/errors.ts';
+import { tryParseJson } from '#core/parsing/json.ts';
 import { deriveNodeId } from './node-id.ts';
 
 export interface NodeKey {

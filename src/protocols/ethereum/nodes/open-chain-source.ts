@@ -1,11 +1,11 @@
 import { isIP } from 'node:net';
-import { type FileCompression, NodeUnavailable } from '../../../core/chain/chain.ts';
-import { LedgerholdError } from '../../../core/errors.ts';
-import { normalizeServerUrl } from '../../../core/parsing/normalize-url.ts';
-import type { Clock } from '../../../core/ports.ts';
-import { getPushback } from '../../../io/async/pushback.ts';
-import { HostUnreachable } from '../../../io/http/http-errors.ts';
-import { createOriginAllowlist, type Resolve, resolveWithSystemDns } from '../../../io/http/http-guard.ts';
+import { type FileCompression, NodeUnavailable } from '#core/chain/chain.ts';
+import { LedgerholdError } from '#core/errors.ts';
+import { normalizeServerUrl } from '#core/parsing/normalize-url.ts';
+import type { Clock } from '#core/ports.ts';
+import { getPushback } from '#io/async/pushback.ts';
+import { HostUnreachable } from '#io/http/http-errors.ts';
+import { createOriginAllowlist, type Resolve, resolveWithSystemDns } from '#io/http/http-guard.ts';
 import { type RpcAddress, toRpcEndpoint } from '../../schema/rpc-address.ts';
 import { isNodeAbsent } from '../../shared/answers.ts';
 import { systemRetryTiming } from '../../shared/retry.ts';

@@ -1,6 +1,6 @@
-import { getPushback, type Pushback } from '../../../io/async/pushback.ts';
-import type { RpcOutcome } from '../../../io/http/json-rpc.ts';
-import { NotJsonRpc } from '../../../io/http/json-rpc-errors.ts';
+import { getPushback, type Pushback } from '#io/async/pushback.ts';
+import type { RpcOutcome } from '#io/http/json-rpc.ts';
+import { NotJsonRpc } from '#io/http/json-rpc-errors.ts';
 import { withNetworkRetry } from '../../shared/retry.ts';
 import { type BlockMethod, isResponseTooLarge } from '../clients.ts';
 import { type BatchSizer, createBatchSizer } from './batch-size.ts';

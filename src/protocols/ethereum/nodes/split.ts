@@ -1,5 +1,5 @@
-import type { Split } from '../../../core/chain/observations.ts';
-import { type LedgerholdError, readOrElse } from '../../../core/errors.ts';
+import type { Split } from '#core/chain/observations.ts';
+import { type LedgerholdError, readOrElse } from '#core/errors.ts';
 import type { ChainNode } from './chain-node.ts';
 import { fetchConsensusHeader } from './consensus-header.ts';
 

@@ -1,9 +1,9 @@
 import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { isOlderVersion } from '../../../core/parsing/versions.ts';
-import { quoteShellArg } from '../../../core/text/shell-quote.ts';
-import { buildAgentJar, type Instruction } from '../../../io/process/java-agent.ts';
-import type { ProgramEnd } from '../../../io/process/program.ts';
+import { isOlderVersion } from '#core/parsing/versions.ts';
+import { quoteShellArg } from '#core/text/shell-quote.ts';
+import { buildAgentJar, type Instruction } from '#io/process/java-agent.ts';
+import type { ProgramEnd } from '#io/process/program.ts';
 import { getLowercasedGenesisConfig } from './rules.ts';
 
 // A Besu node chooses its signature algorithm once, when it starts. `blocks import` leaves that out, so it builds a new

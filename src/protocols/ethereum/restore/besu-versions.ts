@@ -1,4 +1,4 @@
-import { isOlderVersion } from '../../../core/parsing/versions.ts';
+import { isOlderVersion } from '#core/parsing/versions.ts';
 import { getLowercasedGenesisConfig } from './rules.ts';
 
 /** From this version on, every command of Besu refuses a chain that still seals with Clique. */

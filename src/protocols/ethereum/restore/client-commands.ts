@@ -1,5 +1,5 @@
-import type { FileCompression } from '../../../core/chain/chain.ts';
-import type { ClientContainer } from '../../../core/restore/client-container.ts';
+import type { FileCompression } from '#core/chain/chain.ts';
+import type { ClientContainer } from '#core/restore/client-container.ts';
 import type { Client } from '../clients.ts';
 import { splitOptions } from './command-line.ts';
 

@@ -1,5 +1,5 @@
 import { parse, stringify, TomlError, type TomlTable } from 'smol-toml';
-import { tryOrUndefined } from '../../../core/errors.ts';
+import { tryOrUndefined } from '#core/errors.ts';
 
 /** Integers are `bigint`, so that they stay apart from floats. Undefined if the text is not TOML. */
 export const parseConfigFile = (text: string): TomlTable | undefined =>

@@ -1,5 +1,5 @@
 import { basename } from 'node:path';
-import type { ClientContainer } from '../../../core/restore/client-container.ts';
+import type { ClientContainer } from '#core/restore/client-container.ts';
 import { isWithin } from './mounts.ts';
 
 /** A container has Ledgerhold's files here. The host's own paths may be taken or closed in the image, as `/root` is. */

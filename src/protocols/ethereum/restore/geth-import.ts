@@ -1,5 +1,5 @@
-import type { ClientContainer } from '../../../core/restore/client-container.ts';
-import { runProgram } from '../../../io/process/program.ts';
+import type { ClientContainer } from '#core/restore/client-container.ts';
+import { runProgram } from '#io/process/program.ts';
 import { buildDockerRun } from './docker-run.ts';
 
 export interface ImportCommand {

@@ -1,7 +1,7 @@
-import { getPacer } from '../../../io/async/pacer.ts';
-import { createGuardedHttp } from '../../../io/http/http.ts';
-import { createOriginAllowlist } from '../../../io/http/http-guard.ts';
-import { createJsonRpcClient } from '../../../io/http/json-rpc.ts';
+import { getPacer } from '#io/async/pacer.ts';
+import { createGuardedHttp } from '#io/http/http.ts';
+import { createOriginAllowlist } from '#io/http/http-guard.ts';
+import { createJsonRpcClient } from '#io/http/json-rpc.ts';
 import { type RpcAddress, toRpcEndpoint } from '../../schema/rpc-address.ts';
 import { ignoreAbsentNode } from '../../shared/answers.ts';
 import { IMMEDIATE_RETRIES, systemRetryTiming } from '../../shared/retry.ts';

@@ -1,7 +1,7 @@
-import type { FileCompression } from '../../../core/chain/chain.ts';
-import type { PlannedChainFile } from '../../../core/restore/chain-plan.ts';
-import type { Command } from '../../../core/restore/plan.ts';
-import { quoteShellArg } from '../../../core/text/shell-quote.ts';
+import type { FileCompression } from '#core/chain/chain.ts';
+import type { PlannedChainFile } from '#core/restore/chain-plan.ts';
+import type { Command } from '#core/restore/plan.ts';
+import { quoteShellArg } from '#core/text/shell-quote.ts';
 import type { Client } from '../clients.ts';
 import { CLIENT_COMMANDS, type ClientPaths } from './client-commands.ts';
 

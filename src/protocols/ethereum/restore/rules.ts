@@ -1,4 +1,4 @@
-import { isObject } from '../../../core/parsing/json.ts';
+import { isObject } from '#core/parsing/json.ts';
 /** A part of a chain's `config`, with names in lower case: clients ignore their case. */
 export type Rules = Readonly<Record<string, unknown>>;
 

@@ -1,4 +1,4 @@
-import { isOlderVersion } from '../../../core/parsing/versions.ts';
+import { isOlderVersion } from '#core/parsing/versions.ts';
 import type { Client } from '../clients.ts';
 import type { ClientOptions } from './client-options.ts';
 import { isProofOfStakeOnlyGeth } from './geth-versions.ts';

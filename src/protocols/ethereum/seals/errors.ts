@@ -1,4 +1,4 @@
-import { defineError, type LedgerholdError } from '../../../core/errors.ts';
+import { defineError, type LedgerholdError } from '#core/errors.ts';
 import type { ChainProblem } from '../report.ts';
 
 /** A block is not signed by the active validators as the consensus protocol requires. */

@@ -1,4 +1,4 @@
-import { MAX_BLOCK_SEALS } from '../../../core/parsing/input-limits.ts';
+import { MAX_BLOCK_SEALS } from '#core/parsing/input-limits.ts';
 import { replaceHeaderExtraData } from '../blocks/hash.ts';
 import {
   EMPTY_BYTES,

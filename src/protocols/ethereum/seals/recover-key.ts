@@ -1,6 +1,6 @@
 import { createRequire } from 'node:module';
 import type secp256k1 from 'secp256k1';
-import { callAddon } from '../../../io/threads/thread-guard.ts';
+import { callAddon } from '#io/threads/thread-guard.ts';
 import type { RecoverKey } from './signer.ts';
 
 /** libsecp256k1, native if npm has a binary for this machine, else in WebAssembly. */

@@ -1,7 +1,7 @@
-import { isSameJson } from '../../../core/canonical.ts';
-import type { ValidatorState } from '../../../core/chain/validator-state.ts';
-import { tryParseJson } from '../../../core/parsing/json.ts';
-import { sha256 } from '../../../io/crypto/digest.ts';
+import { isSameJson } from '#core/canonical.ts';
+import type { ValidatorState } from '#core/chain/validator-state.ts';
+import { tryParseJson } from '#core/parsing/json.ts';
+import { sha256 } from '#io/crypto/digest.ts';
 import type { Keccak } from '../blocks/keccak.ts';
 import type { OtherSealRules, SealCheck, SealRules } from '../export-range.ts';
 import { type Consensus, parseConsensus } from './consensus.ts';

@@ -1,5 +1,5 @@
 import { MessageChannel, type MessagePort, receiveMessageOnPort, type Worker } from 'node:worker_threads';
-import { startThread } from '../../../io/threads/thread.ts';
+import { startThread } from '#io/threads/thread.ts';
 
 /** Plain data, so that a thread can pass it on. */
 export interface SpareThreadOptions {

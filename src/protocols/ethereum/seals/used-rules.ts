@@ -1,4 +1,4 @@
-import type { ValidatorState } from '../../../core/chain/validator-state.ts';
+import type { ValidatorState } from '#core/chain/validator-state.ts';
 import type { Consensus } from './consensus.ts';
 import { FIRST_TIMESTAMP, summarizeHeaderForks } from './forks.ts';
 

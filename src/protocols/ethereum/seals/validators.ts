@@ -1,4 +1,4 @@
-import type { ValidatorState } from '../../../core/chain/validator-state.ts';
+import type { ValidatorState } from '#core/chain/validator-state.ts';
 import type { Vote } from './spans.ts';
 
 /** The validators in force. Votes change them, by the same rules in QBFT, IBFT and Clique. */

@@ -1,6 +1,6 @@
-import type { ValidatorState } from '../../../core/chain/validator-state.ts';
-import type { LedgerholdError } from '../../../core/errors.ts';
-import { formatCount } from '../../../core/text/format-count.ts';
+import type { ValidatorState } from '#core/chain/validator-state.ts';
+import type { LedgerholdError } from '#core/errors.ts';
+import { formatCount } from '#core/text/format-count.ts';
 import type { ChainFileReport, ChainProblem } from '../report.ts';
 import { type Consensus, computeQuorum, startsEpoch } from './consensus.ts';
 import { GenesisOutdated, SealsWrong, ValidatorsUnknown, ValidatorsWrong } from './errors.ts';

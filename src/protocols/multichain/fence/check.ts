@@ -1,5 +1,5 @@
-import type { CheckFinding } from '../../../core/checks/results.ts';
-import { formatCount } from '../../../core/text/format-count.ts';
+import type { CheckFinding } from '#core/checks/results.ts';
+import { formatCount } from '#core/text/format-count.ts';
 import type { NodeCheck } from '../../contracts/ledger.ts';
 import { compareChainsWaitingForCatchUp, describeChainComparison } from '../chain.ts';
 import { isUnencryptedRemoteUrl } from '../endpoint.ts';

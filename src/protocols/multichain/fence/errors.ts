@@ -1,5 +1,5 @@
-import { defineError } from '../../../core/errors.ts';
-import { formatCount } from '../../../core/text/format-count.ts';
+import { defineError } from '#core/errors.ts';
+import { formatCount } from '#core/text/format-count.ts';
 
 export const StandbyMissing = defineError('StandbyMissing', 'usage', (node: string) => [
   `the config names no standby of ${node}`,

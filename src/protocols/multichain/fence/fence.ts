@@ -1,8 +1,8 @@
 import * as z from 'zod';
-import { catchLedgerholdError, LedgerholdError } from '../../../core/errors.ts';
-import type { FenceEvidence, OldNode } from '../../../core/restore/takeover.ts';
-import { HostUnreachable, RequestTimedOut } from '../../../io/http/http-errors.ts';
-import { RpcRefused } from '../../../io/http/json-rpc-errors.ts';
+import { catchLedgerholdError, LedgerholdError } from '#core/errors.ts';
+import type { FenceEvidence, OldNode } from '#core/restore/takeover.ts';
+import { HostUnreachable, RequestTimedOut } from '#io/http/http-errors.ts';
+import { RpcRefused } from '#io/http/json-rpc-errors.ts';
 import type { NodeFence } from '../../contracts/fence.ts';
 import type { NodePorts } from '../../contracts/fetched.ts';
 import { isNodeAbsent } from '../../shared/answers.ts';

@@ -1,4 +1,4 @@
-import { readOrElse } from '../../../core/errors.ts';
+import { readOrElse } from '#core/errors.ts';
 import type { Holder } from '../../contracts/fence.ts';
 import type { NodePorts } from '../../contracts/fetched.ts';
 import { createWalletRpc } from '../rpc.ts';

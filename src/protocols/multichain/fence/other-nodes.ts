@@ -1,5 +1,5 @@
 import * as z from 'zod';
-import type { NodeName } from '../../../core/names.ts';
+import type { NodeName } from '#core/names.ts';
 import type { WalletRpc } from '../rpc.ts';
 import type { MultiChainNode } from '../schema.ts';
 import type { OtherNodeConfig } from './schema.ts';

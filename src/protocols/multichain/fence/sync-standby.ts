@@ -1,4 +1,4 @@
-import { formatCount } from '../../../core/text/format-count.ts';
+import { formatCount } from '#core/text/format-count.ts';
 import type { LedgerCommand, LedgerCommandPorts, LedgerCommandResult } from '../../contracts/ledger-command.ts';
 import type { AddressFormat } from '../addresses.ts';
 import {

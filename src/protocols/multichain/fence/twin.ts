@@ -1,4 +1,4 @@
-import { ignoreError, readOrElse } from '../../../core/errors.ts';
+import { ignoreError, readOrElse } from '#core/errors.ts';
 import type { NodePorts } from '../../contracts/fetched.ts';
 import { ignoreAbsentNode } from '../../shared/answers.ts';
 import { WrongChainName } from '../errors.ts';

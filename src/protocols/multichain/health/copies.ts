@@ -1,10 +1,10 @@
 import * as z from 'zod';
-import { LedgerholdError, readOrElse } from '../../../core/errors.ts';
-import { isLoopbackHost } from '../../../core/parsing/loopback.ts';
-import { keepIfMissing, type LedgerCopy, parseCopyNotes } from '../../../core/sets/ledger-copies.ts';
-import type { Manifest } from '../../../core/sets/manifest.ts';
-import { formatCount } from '../../../core/text/format-count.ts';
-import { isThisMachine } from '../../../io/system/local-host.ts';
+import { LedgerholdError, readOrElse } from '#core/errors.ts';
+import { isLoopbackHost } from '#core/parsing/loopback.ts';
+import { keepIfMissing, type LedgerCopy, parseCopyNotes } from '#core/sets/ledger-copies.ts';
+import type { Manifest } from '#core/sets/manifest.ts';
+import { formatCount } from '#core/text/format-count.ts';
+import { isThisMachine } from '#io/system/local-host.ts';
 import type { NodePorts } from '../../contracts/fetched.ts';
 import { checkBlockOnActiveChain, readTip } from '../chain.ts';
 import { readHandshakeAddresses } from '../fence/other-nodes.ts';

@@ -1,5 +1,5 @@
-import { type CheckFinding, toFailFinding, toWarnFinding } from '../../../core/checks/results.ts';
-import { formatCopyRemedy, parseCopyNotes } from '../../../core/sets/ledger-copies.ts';
+import { type CheckFinding, toFailFinding, toWarnFinding } from '#core/checks/results.ts';
+import { formatCopyRemedy, parseCopyNotes } from '#core/sets/ledger-copies.ts';
 import type { NodeCheck } from '../../contracts/ledger.ts';
 import { listAddressesWithMinePermission } from '../chain.ts';
 import { readNodeState } from '../fence/other-nodes.ts';

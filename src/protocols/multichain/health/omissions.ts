@@ -1,4 +1,4 @@
-import { LedgerholdError } from '../../../core/errors.ts';
+import { LedgerholdError } from '#core/errors.ts';
 import type { NodePorts } from '../../contracts/fetched.ts';
 import type { Reduced } from '../../contracts/ledger.ts';
 import { WalletDamaged, WalletNotWritten } from '../errors.ts';

@@ -1,6 +1,6 @@
-import { warnOfMissingCopies } from '../../../core/sets/ledger-copies.ts';
-import type { Manifest } from '../../../core/sets/manifest.ts';
-import { isOnMemoryFileSystem } from '../../../io/system/memory-file-system.ts';
+import { warnOfMissingCopies } from '#core/sets/ledger-copies.ts';
+import type { Manifest } from '#core/sets/manifest.ts';
+import { isOnMemoryFileSystem } from '#io/system/memory-file-system.ts';
 import { warnOfUnreadFiles } from '../../shared/node-files.ts';
 import { OUTSIDE_PARTS } from '../multichain.ts';
 import type { MultiChainNode } from '../schema.ts';

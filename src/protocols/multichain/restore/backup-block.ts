@@ -1,4 +1,4 @@
-import { readOrElse } from '../../../core/errors.ts';
+import { readOrElse } from '#core/errors.ts';
 import type { NodePorts } from '../../contracts/fetched.ts';
 import { checkBlockOnActiveChain, pollBriefly, readBlock, readTip, type Tip } from '../chain.ts';
 import type { KeysDocument } from '../document.ts';

@@ -1,4 +1,4 @@
-import { defineError } from '../../../core/errors.ts';
+import { defineError } from '#core/errors.ts';
 import { FORK_CAUTION, type Tip } from '../chain.ts';
 
 const formatCatchUpRemedy = (chain: string): string =>

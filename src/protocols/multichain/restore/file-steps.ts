@@ -1,4 +1,4 @@
-import type { Manifest } from '../../../core/sets/manifest.ts';
+import type { Manifest } from '#core/sets/manifest.ts';
 
 /**
  * Lists the manual steps for a component that `restore --only` has written to a file. Every component contains keys,

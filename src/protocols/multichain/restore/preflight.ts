@@ -1,5 +1,5 @@
 import * as z from 'zod';
-import { catchLedgerholdError } from '../../../core/errors.ts';
+import { catchLedgerholdError } from '#core/errors.ts';
 import type { NodePorts } from '../../contracts/fetched.ts';
 import { isNodeAbsent } from '../../shared/answers.ts';
 import {

@@ -1,4 +1,4 @@
-import { formatCount } from '../../../core/text/format-count.ts';
+import { formatCount } from '#core/text/format-count.ts';
 import type { NodePorts } from '../../contracts/fetched.ts';
 import { readTip } from '../chain.ts';
 import { type Balance, type KeysDocument, parseKeysDocument } from '../document.ts';

@@ -1,5 +1,5 @@
-import { defineError } from '../../../core/errors.ts';
-import { maskCommand } from '../../../core/text/mask-command.ts';
+import { defineError } from '#core/errors.ts';
+import { maskCommand } from '#core/text/mask-command.ts';
 
 export const ReplicaNotHere = defineError('ReplicaNotHere', 'usage', (node: string, folder: string, why: string) => [
   `${node} was not stopped, because ${folder} is not its data folder, or cannot be checked: ${why}`,

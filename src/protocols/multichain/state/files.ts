@@ -1,6 +1,6 @@
 import { readdir } from 'node:fs/promises';
 import { join } from 'node:path';
-import { getErrorMessage } from '../../../core/errors.ts';
+import { getErrorMessage } from '#core/errors.ts';
 import {
   createTarPadding,
   encodeTarHeader,
@@ -10,7 +10,7 @@ import {
   listEntriesRecursively,
   streamTarEntry,
   TAR_END,
-} from '../../../io/compression/pack.ts';
+} from '#io/compression/pack.ts';
 import type { ArtifactChunk } from '../../contracts/fetched.ts';
 import { StateNotReadable } from './errors.ts';
 

@@ -1,7 +1,7 @@
 import * as z from 'zod';
-import { tryParseJson } from '../../../core/parsing/json.ts';
-import type { Reading } from '../../../core/sets/positions.ts';
-import type { TarEntry } from '../../../io/compression/pack.ts';
+import { tryParseJson } from '#core/parsing/json.ts';
+import type { Reading } from '#core/sets/positions.ts';
+import type { TarEntry } from '#io/compression/pack.ts';
 import type { ContentReader } from '../../protocol.ts';
 import { readUnlessDamaged } from '../../shared/readings.ts';
 import { buildKeyCountScopedByAddresses, ChainParameters, KEY_COUNT } from '../document.ts';

@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { catchLedgerholdError, getErrorMessage } from '../../../core/errors.ts';
-import { findLockHolderPid, isLocked } from '../../../io/system/file-locks.ts';
+import { catchLedgerholdError, getErrorMessage } from '#core/errors.ts';
+import { findLockHolderPid, isLocked } from '#io/system/file-locks.ts';
 import type { NodePorts, ServicePorts, StoppableService } from '../../contracts/fetched.ts';
 import { WalletDamaged } from '../errors.ts';
 import { getGateConfig } from '../gate.ts';

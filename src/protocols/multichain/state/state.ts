@@ -1,6 +1,6 @@
 import * as z from 'zod';
-import { toInstant } from '../../../core/names.ts';
-import type { Captured } from '../../../core/sets/receipts.ts';
+import { toInstant } from '#core/names.ts';
+import type { Captured } from '#core/sets/receipts.ts';
 import type { Fetched, LocalFetchPorts } from '../../contracts/fetched.ts';
 import type { NodeCheck } from '../../contracts/ledger.ts';
 import { readTip } from '../chain.ts';

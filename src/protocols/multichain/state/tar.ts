@@ -1,11 +1,6 @@
-import { defineError } from '../../../core/errors.ts';
-import type { TarEntry } from '../../../io/compression/pack.ts';
-import {
-  computeTarChecksum,
-  countTarPadding,
-  parseTarHeader,
-  TAR_BLOCK_BYTES,
-} from '../../../io/compression/tar-header.ts';
+import { defineError } from '#core/errors.ts';
+import type { TarEntry } from '#io/compression/pack.ts';
+import { computeTarChecksum, countTarPadding, parseTarHeader, TAR_BLOCK_BYTES } from '#io/compression/tar-header.ts';
 
 /** The archive cannot be read to its end. */
 export const TarDamaged = defineError('TarDamaged', 'violation', (why: string) => [

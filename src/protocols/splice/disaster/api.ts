@@ -1,5 +1,5 @@
-import { isOlderVersion } from '../../../core/parsing/versions.ts';
-import type { Auth } from '../../../io/http/oauth.ts';
+import { isOlderVersion } from '#core/parsing/versions.ts';
+import type { Auth } from '#io/http/oauth.ts';
 import type { NodePorts } from '../../contracts/fetched.ts';
 import { toAuthWithLazySecret } from '../../shared/login.ts';
 import type { SpliceNode } from '../schema.ts';

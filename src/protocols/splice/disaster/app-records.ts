@@ -1,9 +1,9 @@
 import * as z from 'zod';
-import type { UserParty } from '../../../core/aws/probe.ts';
-import { LedgerholdError, tryRead } from '../../../core/errors.ts';
-import { formatSetId } from '../../../core/names.ts';
-import { tryParseJson } from '../../../core/parsing/json.ts';
-import type { DumpedRow } from '../../../io/postgres/dumped-rows.ts';
+import type { UserParty } from '#core/aws/probe.ts';
+import { LedgerholdError, tryRead } from '#core/errors.ts';
+import { formatSetId } from '#core/names.ts';
+import { tryParseJson } from '#core/parsing/json.ts';
+import type { DumpedRow } from '#io/postgres/dumped-rows.ts';
 import { WALLETS_TABLE } from '../../canton/users.ts';
 import type { DumpCommandPorts } from '../../contracts/ledger-command.ts';
 import type { SpliceNode } from '../schema.ts';

@@ -1,6 +1,6 @@
-import { toInstant } from '../../../core/names.ts';
-import { findParticipantId } from '../../../core/sets/absent-identities.ts';
-import { parseExactTime } from '../../../core/time/parse-time.ts';
+import { toInstant } from '#core/names.ts';
+import { findParticipantId } from '#core/sets/absent-identities.ts';
+import { parseExactTime } from '#core/time/parse-time.ts';
 import type { LedgerCommand, LedgerCommandOptions, LedgerCommandPorts } from '../../contracts/ledger-command.ts';
 import { ForeignParticipant } from '../identities-errors.ts';
 import type { SpliceNode } from '../schema.ts';

@@ -1,5 +1,5 @@
-import { toWorkloadScope } from '../../../core/restore/deployments.ts';
-import { quoteShellArg, quoteShellPath } from '../../../core/text/shell-quote.ts';
+import { toWorkloadScope } from '#core/restore/deployments.ts';
+import { quoteShellArg, quoteShellPath } from '#core/text/shell-quote.ts';
 import type { SpliceNode } from '../schema.ts';
 
 type Deployment = NonNullable<SpliceNode['deployment']>;

@@ -1,8 +1,8 @@
-import { formatSetId } from '../../../core/names.ts';
-import { quoteShellPath } from '../../../core/text/shell-quote.ts';
-import { sha256 } from '../../../io/crypto/digest.ts';
-import { NotADump } from '../../../io/postgres/errors.ts';
-import { toByteStream } from '../../../io/streams/chunks.ts';
+import { formatSetId } from '#core/names.ts';
+import { quoteShellPath } from '#core/text/shell-quote.ts';
+import { sha256 } from '#io/crypto/digest.ts';
+import { NotADump } from '#io/postgres/errors.ts';
+import { toByteStream } from '#io/streams/chunks.ts';
 import type { DumpCommandPorts, LedgerCommand } from '../../contracts/ledger-command.ts';
 import { type IdentitiesFacts, parseIdentitiesFacts } from '../identities-schema.ts';
 import type { SpliceNode } from '../schema.ts';

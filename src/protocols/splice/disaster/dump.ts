@@ -1,5 +1,5 @@
 import * as z from 'zod';
-import { tryParseJson } from '../../../core/parsing/json.ts';
+import { tryParseJson } from '#core/parsing/json.ts';
 import { formatIssuePath, IdentitiesDump, isBase64, listMissingKeyPurposes } from '../identities-schema.ts';
 import { LONG_STRING_PLACEHOLDER, Outline } from './outline.ts';
 

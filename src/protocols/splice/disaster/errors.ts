@@ -1,4 +1,4 @@
-import { defineError } from '../../../core/errors.ts';
+import { defineError } from '#core/errors.ts';
 
 export const ParticipantIdTaken = defineError('ParticipantIdTaken', 'refused', (name: string) => [
   `the participant id ${name} was used before: the network never accepts it again`,

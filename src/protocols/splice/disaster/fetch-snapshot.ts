@@ -1,9 +1,9 @@
-import { type LedgerholdError } from '../../../core/errors.ts';
-import { markPushback, readPushback } from '../../../io/async/pushback.ts';
-import { createJitteredTiming, withRetry } from '../../../io/async/retry.ts';
-import { attributeToGateway } from '../../../io/http/gateway.ts';
-import type { Http, HttpResponse } from '../../../io/http/http.ts';
-import { createTokenProvider, sendWithToken } from '../../../io/http/oauth.ts';
+import { type LedgerholdError } from '#core/errors.ts';
+import { markPushback, readPushback } from '#io/async/pushback.ts';
+import { createJitteredTiming, withRetry } from '#io/async/retry.ts';
+import { attributeToGateway } from '#io/http/gateway.ts';
+import type { Http, HttpResponse } from '#io/http/http.ts';
+import { createTokenProvider, sendWithToken } from '#io/http/oauth.ts';
 import type { NodePorts } from '../../contracts/fetched.ts';
 import { type RetryTiming, systemRetryTiming } from '../../shared/retry.ts';
 import { fetchAppVersion } from '../app-status.ts';

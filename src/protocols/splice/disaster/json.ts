@@ -1,5 +1,5 @@
 import * as z from 'zod';
-import { Notice, WalletBinding } from '../../../core/restore/notices.ts';
+import { Notice, WalletBinding } from '#core/restore/notices.ts';
 import { SnapshotRecord } from './records.ts';
 
 const Lines = z.array(z.string());

@@ -1,7 +1,7 @@
 import { basename } from 'node:path';
 import { stringify } from 'yaml';
-import { formatKubectl } from '../../../core/restore/deployments.ts';
-import { quoteShellArg, quoteShellPath } from '../../../core/text/shell-quote.ts';
+import { formatKubectl } from '#core/restore/deployments.ts';
+import { quoteShellArg, quoteShellPath } from '#core/text/shell-quote.ts';
 import type { SpliceNode } from '../schema.ts';
 import {
   buildStartCommand,

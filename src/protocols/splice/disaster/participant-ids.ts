@@ -1,5 +1,5 @@
 import * as z from 'zod';
-import { Instant, NodeName } from '../../../core/names.ts';
+import { Instant, NodeName } from '#core/names.ts';
 import type { LedgerRecords } from '../../contracts/ledger-records.ts';
 import { ParticipantIdTaken } from './errors.ts';
 

@@ -1,5 +1,5 @@
-import { formatKubectl } from '../../../core/restore/deployments.ts';
-import { quoteShellArg, quoteShellPath } from '../../../core/text/shell-quote.ts';
+import { formatKubectl } from '#core/restore/deployments.ts';
+import { quoteShellArg, quoteShellPath } from '#core/text/shell-quote.ts';
 import type { LedgerCommand, LedgerCommandPorts } from '../../contracts/ledger-command.ts';
 import type { SpliceNode } from '../schema.ts';
 import {

@@ -1,4 +1,4 @@
-import type { FactQuery } from '../../../core/sets/facts.ts';
+import type { FactQuery } from '#core/sets/facts.ts';
 import { readSequencedTimestamps } from '../../canton/positions.ts';
 import { SEQUENCED_EVENT_QUERIES } from '../../canton/synchronizers.ts';
 import { toLogicalSynchronizerId } from '../../canton/upgrades.ts';

@@ -1,8 +1,8 @@
 import * as z from 'zod';
-import { Instant, NodeName, toInstant } from '../../../core/names.ts';
-import { Artifact } from '../../../core/sets/receipts.ts';
-import { DAY_MS } from '../../../core/time/day.ts';
-import { parseExactTime } from '../../../core/time/parse-time.ts';
+import { Instant, NodeName, toInstant } from '#core/names.ts';
+import { Artifact } from '#core/sets/receipts.ts';
+import { DAY_MS } from '#core/time/day.ts';
+import { parseExactTime } from '#core/time/parse-time.ts';
 import type { LedgerRecords } from '../../contracts/ledger-records.ts';
 import { NoSnapshot, TimeRefused } from './errors.ts';
 

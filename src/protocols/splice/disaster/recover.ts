@@ -1,10 +1,10 @@
 import { dirname, join } from 'node:path';
-import { formatSetId, toInstant } from '../../../core/names.ts';
-import { describeAbsentIdentities, findIdentitiesAbsence } from '../../../core/sets/absent-identities.ts';
-import type { Manifest } from '../../../core/sets/manifest.ts';
-import { quoteShellPath } from '../../../core/text/shell-quote.ts';
-import { sha256 } from '../../../io/crypto/digest.ts';
-import { readAllBytes, toByteStream } from '../../../io/streams/chunks.ts';
+import { formatSetId, toInstant } from '#core/names.ts';
+import { describeAbsentIdentities, findIdentitiesAbsence } from '#core/sets/absent-identities.ts';
+import type { Manifest } from '#core/sets/manifest.ts';
+import { quoteShellPath } from '#core/text/shell-quote.ts';
+import { sha256 } from '#io/crypto/digest.ts';
+import { readAllBytes, toByteStream } from '#io/streams/chunks.ts';
 import { getBackupInstallation } from '../../canton/installation.ts';
 import type { DumpCommandPorts, LedgerCommand, LedgerCommandPorts } from '../../contracts/ledger-command.ts';
 import { type IdentitiesFacts, parseIdentitiesFacts } from '../identities-schema.ts';

@@ -1,8 +1,8 @@
 import * as z from 'zod';
-import { LedgerholdError } from '../../../core/errors.ts';
-import { formatCount } from '../../../core/text/format-count.ts';
-import { describeAnswer, diagnoseGatewayAnswer } from '../../../io/http/gateway.ts';
-import { withRateLimitRetry } from '../../../io/http/paced-http.ts';
+import { LedgerholdError } from '#core/errors.ts';
+import { formatCount } from '#core/text/format-count.ts';
+import { describeAnswer, diagnoseGatewayAnswer } from '#io/http/gateway.ts';
+import { withRateLimitRetry } from '#io/http/paced-http.ts';
 import { getSynchronizerSerial, toLogicalSynchronizerId } from '../../canton/upgrades.ts';
 import type {
   LedgerCommand,

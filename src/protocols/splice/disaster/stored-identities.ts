@@ -1,5 +1,5 @@
-import type { FactRow } from '../../../core/sets/facts.ts';
-import type { DumpedRow } from '../../../io/postgres/dumped-rows.ts';
+import type { FactRow } from '#core/sets/facts.ts';
+import type { DumpedRow } from '#io/postgres/dumped-rows.ts';
 import { encodeMessage, unwrapVersionedMessage, wrapVersionedMessage } from '../../canton/protobuf.ts';
 import type { IdentitiesDump } from '../identities-schema.ts';
 

@@ -1,4 +1,4 @@
-import type { Notice, WalletBinding } from '../../../core/restore/notices.ts';
+import type { Notice, WalletBinding } from '#core/restore/notices.ts';
 import {
   ADMIN_TOKEN_HINT,
   buildWalletBinding,

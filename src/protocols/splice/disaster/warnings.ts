@@ -1,4 +1,4 @@
-import type { Notice } from '../../../core/restore/notices.ts';
+import type { Notice } from '#core/restore/notices.ts';
 
 /**
  * What an operator must know before onboarding again from identities. Sources: "Validator Disaster Recovery" and

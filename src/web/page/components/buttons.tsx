@@ -1,6 +1,6 @@
 import type { ComponentChildren } from 'preact';
 import { useId, useLayoutEffect, useRef, useState } from 'preact/hooks';
-import type { ActionJson } from '../../../features/console/contract.ts';
+import type { ActionJson } from '#features/console/contract.ts';
 import { fetchView, type Query, saveFile } from '../api.ts';
 import { type Fields, handleSubmit } from '../form.ts';
 import { isAllowed, isRunning, showFailure, startAction } from '../store.ts';

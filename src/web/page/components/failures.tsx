@@ -1,5 +1,5 @@
-import { formatCount } from '../../../core/text/format-count.ts';
-import type { NodeActivityJson, ViewData } from '../../../features/console/contract.ts';
+import { formatCount } from '#core/text/format-count.ts';
+import type { NodeActivityJson, ViewData } from '#features/console/contract.ts';
 import { abbreviate, formatTime } from '../format.ts';
 import { useView } from '../store.ts';
 import { Loaded, Notice, Panel } from './layout.tsx';

@@ -1,6 +1,6 @@
 import type { ComponentChildren } from 'preact';
 import { useEffect, useId, useState } from 'preact/hooks';
-import type { NodeActivityJson, ProblemJson } from '../../../features/console/contract.ts';
+import type { NodeActivityJson, ProblemJson } from '#features/console/contract.ts';
 import { linkTo, route } from '../route.ts';
 import { isOutOfTouch, state, type View } from '../store.ts';
 import { Icon } from './icon.tsx';

@@ -1,5 +1,5 @@
-import { listProblemsOf, type Problem, type Symptom } from '../../../core/checks/problems.ts';
-import { omitSubject } from '../../../core/text/subject.ts';
+import { listProblemsOf, type Problem, type Symptom } from '#core/checks/problems.ts';
+import { omitSubject } from '#core/text/subject.ts';
 import { findCommand, toConsoleAction } from '../findings.ts';
 import { formatTime } from '../format.ts';
 import { linkTo, linkToNode } from '../route.ts';

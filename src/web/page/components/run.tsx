@@ -1,5 +1,5 @@
-import { formatBytes } from '../../../core/text/format-bytes.ts';
-import type { CaptureJson, NodeActivityJson, RunJson } from '../../../features/console/contract.ts';
+import { formatBytes } from '#core/text/format-bytes.ts';
+import type { CaptureJson, NodeActivityJson, RunJson } from '#features/console/contract.ts';
 import { formatDuration, formatNumber, formatPercent, formatPosition } from '../format.ts';
 import { now } from '../store.ts';
 import { Panel } from './layout.tsx';

@@ -1,7 +1,7 @@
 import type { ComponentChildren } from 'preact';
 import { useState } from 'preact/hooks';
-import type { Confirmation } from '../../../core/checks/findings.ts';
-import type { SignatureJson } from '../../../features/console/contract.ts';
+import type { Confirmation } from '#core/checks/findings.ts';
+import type { SignatureJson } from '#features/console/contract.ts';
 import { formatRelativeTime, formatTime } from '../format.ts';
 import { now, state } from '../store.ts';
 import { Icon } from './icon.tsx';

@@ -1,5 +1,5 @@
 import { useState } from 'preact/hooks';
-import type { ViewData } from '../../../features/console/contract.ts';
+import type { ViewData } from '#features/console/contract.ts';
 import { ConfirmButton } from '../components/buttons.tsx';
 import { Snippet } from '../components/layout.tsx';
 import { Text } from '../components/text.tsx';

@@ -1,5 +1,5 @@
-import { formatBytes } from '../../../core/text/format-bytes.ts';
-import type { ViewData } from '../../../features/console/contract.ts';
+import { formatBytes } from '#core/text/format-bytes.ts';
+import type { ViewData } from '#features/console/contract.ts';
 import { ActionButton } from '../components/buttons.tsx';
 import { Empty, Fact, Facts, Loaded, Notice, Page, Panel } from '../components/layout.tsx';
 import { CaptureTimeline } from '../components/run.tsx';

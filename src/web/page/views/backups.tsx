@@ -1,8 +1,8 @@
 import { useState } from 'preact/hooks';
-import { ORDER_WORDS } from '../../../core/sets/order-words.ts';
-import { formatBytes } from '../../../core/text/format-bytes.ts';
-import { formatCount } from '../../../core/text/format-count.ts';
-import type { NodeActivityJson, ViewData } from '../../../features/console/contract.ts';
+import { ORDER_WORDS } from '#core/sets/order-words.ts';
+import { formatBytes } from '#core/text/format-bytes.ts';
+import { formatCount } from '#core/text/format-count.ts';
+import type { NodeActivityJson, ViewData } from '#features/console/contract.ts';
 import { ActionButton } from '../components/buttons.tsx';
 import { FailedRuns } from '../components/failures.tsx';
 import { Empty, Loaded, NodePage, Panel } from '../components/layout.tsx';

@@ -1,6 +1,6 @@
 import { useState } from 'preact/hooks';
-import { formatBytes } from '../../../core/text/format-bytes.ts';
-import type { NodeActivityJson, ViewData } from '../../../features/console/contract.ts';
+import { formatBytes } from '#core/text/format-bytes.ts';
+import type { NodeActivityJson, ViewData } from '#features/console/contract.ts';
 import { downloadChainFile } from '../api.ts';
 import { ActionButton, Button, DownloadButton, SaveButton } from '../components/buttons.tsx';
 import { FailedRuns } from '../components/failures.tsx';

@@ -1,6 +1,6 @@
 import { useState } from 'preact/hooks';
-import { formatBytes } from '../../../core/text/format-bytes.ts';
-import type { ViewData } from '../../../features/console/contract.ts';
+import { formatBytes } from '#core/text/format-bytes.ts';
+import type { ViewData } from '#features/console/contract.ts';
 import { ActionButton, ConfirmButton, DownloadButton } from '../components/buttons.tsx';
 import { Empty, Fact, Facts, Loaded, Notice, Page, Panel, Snippet } from '../components/layout.tsx';
 import { Table } from '../components/table.tsx';

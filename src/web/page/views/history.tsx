@@ -1,6 +1,6 @@
-import { BOUNDARY_WORDS, describeHistoryStatus, formatRange } from '../../../core/history/describe.ts';
-import type { ComponentHistory, StretchHistory } from '../../../core/history/json.ts';
-import type { NodeActivityJson, ViewData } from '../../../features/console/contract.ts';
+import { BOUNDARY_WORDS, describeHistoryStatus, formatRange } from '#core/history/describe.ts';
+import type { ComponentHistory, StretchHistory } from '#core/history/json.ts';
+import type { NodeActivityJson, ViewData } from '#features/console/contract.ts';
 import { Loaded, Panel } from '../components/layout.tsx';
 import { Badge, BasisLabel, capitalize, Note } from '../components/text.tsx';
 import { formatPercent } from '../format.ts';

@@ -1,4 +1,4 @@
-import type { ViewData } from '../../../features/console/contract.ts';
+import type { ViewData } from '#features/console/contract.ts';
 import { ActionButton, ConfirmButton } from '../components/buttons.tsx';
 import type { Fields } from '../form.ts';
 import { startAction } from '../store.ts';

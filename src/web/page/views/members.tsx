@@ -1,7 +1,7 @@
-import { formatBytes } from '../../../core/text/format-bytes.ts';
-import { formatCount } from '../../../core/text/format-count.ts';
-import { formatAge } from '../../../core/time/format-seconds.ts';
-import type { ViewData } from '../../../features/console/contract.ts';
+import { formatBytes } from '#core/text/format-bytes.ts';
+import { formatCount } from '#core/text/format-count.ts';
+import { formatAge } from '#core/time/format-seconds.ts';
+import type { ViewData } from '#features/console/contract.ts';
 import { ActionButton } from '../components/buttons.tsx';
 import { Empty, Loaded, Notice, Page, Panel, Snippet } from '../components/layout.tsx';
 import { SubjectProblems } from '../components/problems.tsx';

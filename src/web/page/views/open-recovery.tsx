@@ -1,4 +1,4 @@
-import type { ViewData } from '../../../features/console/contract.ts';
+import type { ViewData } from '#features/console/contract.ts';
 import { Fact, Facts, Panel, Snippet } from '../components/layout.tsx';
 import { Ago, Badge, BasisLabel, Text, type Tone } from '../components/text.tsx';
 

@@ -1,10 +1,10 @@
 import { useEffect, useState } from 'preact/hooks';
-import { type NodeVerdict, type Recovery } from '../../../core/checks/findings.ts';
-import { listProblems } from '../../../core/checks/problems.ts';
-import { isUrgent, listNodesWithReason, listPausedNodes } from '../../../core/checks/verdict.ts';
-import { formatCount } from '../../../core/text/format-count.ts';
-import { formatAge } from '../../../core/time/format-seconds.ts';
-import type { ConsoleStateJson, NodeActivityJson, ViewData } from '../../../features/console/contract.ts';
+import { type NodeVerdict, type Recovery } from '#core/checks/findings.ts';
+import { listProblems } from '#core/checks/problems.ts';
+import { isUrgent, listNodesWithReason, listPausedNodes } from '#core/checks/verdict.ts';
+import { formatCount } from '#core/text/format-count.ts';
+import { formatAge } from '#core/time/format-seconds.ts';
+import type { ConsoleStateJson, NodeActivityJson, ViewData } from '#features/console/contract.ts';
 import { ActionButton } from '../components/buttons.tsx';
 import { Icon } from '../components/icon.tsx';
 import { Empty, Loaded, Page, Panel } from '../components/layout.tsx';

@@ -1,5 +1,5 @@
-import { getStepLabel, getStepText } from '../../../core/sets/drill-step-labels.ts';
-import type { NodeActivityJson, RestoreTestJson, ViewData } from '../../../features/console/contract.ts';
+import { getStepLabel, getStepText } from '#core/sets/drill-step-labels.ts';
+import type { NodeActivityJson, RestoreTestJson, ViewData } from '#features/console/contract.ts';
 import { ActionButton } from '../components/buttons.tsx';
 import { Empty, Loaded, NodePage, Notice, Panel, Snippet } from '../components/layout.tsx';
 import { SubjectProblems } from '../components/problems.tsx';

@@ -1,7 +1,7 @@
 import { useState } from 'preact/hooks';
-import { formatBytes } from '../../../core/text/format-bytes.ts';
-import { formatCount } from '../../../core/text/format-count.ts';
-import type { NodeActivityJson, ViewData } from '../../../features/console/contract.ts';
+import { formatBytes } from '#core/text/format-bytes.ts';
+import { formatCount } from '#core/text/format-count.ts';
+import type { NodeActivityJson, ViewData } from '#features/console/contract.ts';
 import { Loaded, Panel } from '../components/layout.tsx';
 import { type ChartLimit, type ChartPoint, LineChart } from '../components/line-chart.tsx';
 import { Table } from '../components/table.tsx';

@@ -1,17 +1,17 @@
 import { join } from 'node:path';
 import { afterEach, beforeAll, beforeEach, describe, expect, jest, test } from '@jest/globals';
-import { openSigner } from '../../../../src/features/shared/config.ts';
-import { openVault } from '../../../../src/features/shared/vaults.ts';
-import type { ChainSource } from '../../../../src/protocols/ethereum/nodes/chain-source.ts';
-import { systemRetryTiming } from '../../../../src/protocols/shared/retry.ts';
-import { storeGenesisIfChanged } from '../../../../src/vault/chain/genesis.ts';
-import { readChainState } from '../../../../src/vault/chain/state.ts';
-import { type NetworkCli, openNetworkCli, withTimes } from '../../../support/chain/network-cli.ts';
-import { buildQbftSeal, buildToyChain, type ToyChain } from '../../../support/chain/toy-chain.ts';
-import { buildBranch, extendChain } from '../../../support/chain/toy-network.ts';
-import { loadTestContext } from '../../../support/context.ts';
-import '../../../support/no-pauses.ts';
-import { readTestTime } from '../../../support/clock.ts';
+import { openSigner } from '#features/shared/config.ts';
+import { openVault } from '#features/shared/vaults.ts';
+import type { ChainSource } from '#protocols/ethereum/nodes/chain-source.ts';
+import { systemRetryTiming } from '#protocols/shared/retry.ts';
+import { type NetworkCli, openNetworkCli, withTimes } from '#test/support/chain/network-cli.ts';
+import { buildQbftSeal, buildToyChain, type ToyChain } from '#test/support/chain/toy-chain.ts';
+import { buildBranch, extendChain } from '#test/support/chain/toy-network.ts';
+import { loadTestContext } from '#test/support/context.ts';
+import { storeGenesisIfChanged } from '#vault/chain/genesis.ts';
+import { readChainState } from '#vault/chain/state.ts';
+import '#test/support/no-pauses.ts';
+import { readTestTime } from '#test/support/clock.ts';
 
 /** Raft, blocks 0 to 17. */
 let chain: ToyChain;

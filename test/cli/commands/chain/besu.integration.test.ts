@@ -8,8 +8,8 @@ import { json } from 'node:stream/consumers';
 import { gunzipSync } from 'node:zlib';
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
 import { parse } from 'yaml';
-import { runCli } from '../../../support/cli/cli.ts';
-import '../../../support/no-pauses.ts';
+import { runCli } from '#test/support/cli/cli.ts';
+import '#test/support/no-pauses.ts';
 
 interface Call {
   readonly id?: number;

@@ -2,11 +2,11 @@ import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
-import { startFakeEthereumNode } from '../../../fakes/chain/ethereum-node.ts';
-import { buildValidatorBlocks } from '../../../support/chain/validators.ts';
-import { runCli } from '../../../support/cli/cli.ts';
-import { generateKeys } from '../../../support/sets/toy-sets.ts';
-import '../../../support/no-pauses.ts';
+import { startFakeEthereumNode } from '#test/fakes/chain/ethereum-node.ts';
+import { buildValidatorBlocks } from '#test/support/chain/validators.ts';
+import { runCli } from '#test/support/cli/cli.ts';
+import { generateKeys } from '#test/support/sets/toy-sets.ts';
+import '#test/support/no-pauses.ts';
 
 const blocks = await buildValidatorBlocks();
 

@@ -1,10 +1,10 @@
 import { expect, test } from '@jest/globals';
-import { startFakeEthereumNode } from '../../../fakes/chain/ethereum-node.ts';
-import { buildBranch, extendChain } from '../../../support/chain/toy-network.ts';
-import { backUpChain } from '../../../support/checks/faults.ts';
-import { openFakeSite } from '../../../support/checks/site.ts';
-import { type Handler, readRequestBody, serve } from '../../../support/loopback.ts';
-import '../../../support/no-pauses.ts';
+import { startFakeEthereumNode } from '#test/fakes/chain/ethereum-node.ts';
+import { buildBranch, extendChain } from '#test/support/chain/toy-network.ts';
+import { backUpChain } from '#test/support/checks/faults.ts';
+import { openFakeSite } from '#test/support/checks/site.ts';
+import { type Handler, readRequestBody, serve } from '#test/support/loopback.ts';
+import '#test/support/no-pauses.ts';
 
 interface Network {
   /** Answers for bank-b. `honest` is the address of a sound node. */

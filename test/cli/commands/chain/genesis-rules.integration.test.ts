@@ -1,11 +1,11 @@
 import { appendFileSync, globSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
-import type { EthereumNode } from '../../../fakes/chain/ethereum-node.ts';
-import { type NetworkCli, openNetworkCli } from '../../../support/chain/network-cli.ts';
-import { RAISED, SHANGHAI, withQbft } from '../../../support/chain/rule-cases.ts';
-import { buildRuleChain, type Config, type History, START } from '../../../support/chain/rule-chain.ts';
-import '../../../support/no-pauses.ts';
+import type { EthereumNode } from '#test/fakes/chain/ethereum-node.ts';
+import { type NetworkCli, openNetworkCli } from '#test/support/chain/network-cli.ts';
+import { RAISED, SHANGHAI, withQbft } from '#test/support/chain/rule-cases.ts';
+import { buildRuleChain, type Config, type History, START } from '#test/support/chain/rule-chain.ts';
+import '#test/support/no-pauses.ts';
 
 let network: NetworkCli;
 let nodes: readonly EthereumNode[];

@@ -2,16 +2,16 @@ import { appendFileSync, globSync, mkdirSync, readFileSync, rmSync, writeFileSyn
 import { join } from 'node:path';
 import { RLP } from '@ethereumjs/rlp';
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
-import type { GenesisUse } from '../../../../src/core/chain/genesis-use.ts';
-import type { Assessment } from '../../../../src/core/checks/findings.ts';
-import { createFolderVault } from '../../../../src/local/folder/folder-vault.ts';
-import { toHex } from '../../../../src/protocols/ethereum/blocks/keccak.ts';
-import { FIELD } from '../../../../src/protocols/ethereum/blocks/layout.ts';
-import { readStoredGenesis } from '../../../../src/vault/chain/genesis.ts';
-import type { EthereumNode } from '../../../fakes/chain/ethereum-node.ts';
-import { type NetworkCli, openNetworkCli } from '../../../support/chain/network-cli.ts';
-import { buildRuleChain, type Config, type History, START } from '../../../support/chain/rule-chain.ts';
-import '../../../support/no-pauses.ts';
+import type { GenesisUse } from '#core/chain/genesis-use.ts';
+import type { Assessment } from '#core/checks/findings.ts';
+import { createFolderVault } from '#local/folder/folder-vault.ts';
+import { toHex } from '#protocols/ethereum/blocks/keccak.ts';
+import { FIELD } from '#protocols/ethereum/blocks/layout.ts';
+import type { EthereumNode } from '#test/fakes/chain/ethereum-node.ts';
+import { type NetworkCli, openNetworkCli } from '#test/support/chain/network-cli.ts';
+import { buildRuleChain, type Config, type History, START } from '#test/support/chain/rule-chain.ts';
+import { readStoredGenesis } from '#vault/chain/genesis.ts';
+import '#test/support/no-pauses.ts';
 
 const TOY_BESU = join(import.meta.dirname, '../../../fakes/chain/toy-besu.ts');
 const COPY = ['--vault', 'member/ledgerhold/acme/bank-a'];

@@ -3,11 +3,11 @@ import { appendFileSync, createReadStream, globSync, mkdirSync, readFileSync, rm
 import { join } from 'node:path';
 import { createGunzip } from 'node:zlib';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
-import { splitBlocks } from '../../../../src/protocols/ethereum/blocks/split-blocks.ts';
-import type { EthereumNode } from '../../../fakes/chain/ethereum-node.ts';
-import { type NetworkCli, openNetworkCli } from '../../../support/chain/network-cli.ts';
-import { runCli } from '../../../support/cli/cli.ts';
-import '../../../support/no-pauses.ts';
+import { splitBlocks } from '#protocols/ethereum/blocks/split-blocks.ts';
+import type { EthereumNode } from '#test/fakes/chain/ethereum-node.ts';
+import { type NetworkCli, openNetworkCli } from '#test/support/chain/network-cli.ts';
+import { runCli } from '#test/support/cli/cli.ts';
+import '#test/support/no-pauses.ts';
 
 const RECORDINGS = join(import.meta.dirname, '../../../fixtures/besu');
 const WITH_GENESIS = 'restore: { genesis: ./genesis.json }';

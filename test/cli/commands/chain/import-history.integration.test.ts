@@ -2,11 +2,11 @@ import { mkdir, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
-import { type EthereumNode, startFakeEthereumNode } from '../../../fakes/chain/ethereum-node.ts';
-import { buildToyChain } from '../../../support/chain/toy-chain.ts';
-import { buildBranch } from '../../../support/chain/toy-network.ts';
-import { runCli } from '../../../support/cli/cli.ts';
-import { generateKeys } from '../../../support/sets/toy-sets.ts';
+import { type EthereumNode, startFakeEthereumNode } from '#test/fakes/chain/ethereum-node.ts';
+import { buildToyChain } from '#test/support/chain/toy-chain.ts';
+import { buildBranch } from '#test/support/chain/toy-network.ts';
+import { runCli } from '#test/support/cli/cli.ts';
+import { generateKeys } from '#test/support/sets/toy-sets.ts';
 
 interface Listing {
   history: { file: string; canonical_chain: boolean; start_block: { block: number }; end_block: { hash: string } }[];

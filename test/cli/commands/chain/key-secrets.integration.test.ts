@@ -3,14 +3,14 @@ import { mkdir, mkdtemp, readdir, readFile, rm, stat, writeFile } from 'node:fs/
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
-import { generateAgeIdentity } from '../../../../src/io/crypto/age.ts';
-import { startFakeEthereumNode } from '../../../fakes/chain/ethereum-node.ts';
-import { ServiceFault, serveAwsJson } from '../../../support/aws-json.ts';
-import { buildToyChain } from '../../../support/chain/toy-chain.ts';
-import { buildValidatorBlocks, KEYS } from '../../../support/chain/validators.ts';
-import { runCli } from '../../../support/cli/cli.ts';
-import { generateKeys } from '../../../support/sets/toy-sets.ts';
-import '../../../support/no-pauses.ts';
+import { generateAgeIdentity } from '#io/crypto/age.ts';
+import { startFakeEthereumNode } from '#test/fakes/chain/ethereum-node.ts';
+import { ServiceFault, serveAwsJson } from '#test/support/aws-json.ts';
+import { buildToyChain } from '#test/support/chain/toy-chain.ts';
+import { buildValidatorBlocks, KEYS } from '#test/support/chain/validators.ts';
+import { runCli } from '#test/support/cli/cli.ts';
+import { generateKeys } from '#test/support/sets/toy-sets.ts';
+import '#test/support/no-pauses.ts';
 
 const blocks = await buildValidatorBlocks();
 const age = await generateAgeIdentity();

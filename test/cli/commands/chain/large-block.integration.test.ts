@@ -1,13 +1,13 @@
 import { mkdir, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, test } from '@jest/globals';
-import { MAX_BLOCK_BYTES } from '../../../../src/protocols/ethereum/blocks/splitter.ts';
-import { startFakeEthereumNode } from '../../../fakes/chain/ethereum-node.ts';
-import { createTempFolder } from '../../../support/chain/geth.ts';
-import { buildToyChain, type ToyChain } from '../../../support/chain/toy-chain.ts';
-import { installToyClient } from '../../../support/chain/toy-client.ts';
-import { runCli } from '../../../support/cli/cli.ts';
-import { generateKeys } from '../../../support/sets/toy-sets.ts';
+import { MAX_BLOCK_BYTES } from '#protocols/ethereum/blocks/splitter.ts';
+import { startFakeEthereumNode } from '#test/fakes/chain/ethereum-node.ts';
+import { createTempFolder } from '#test/support/chain/geth.ts';
+import { buildToyChain, type ToyChain } from '#test/support/chain/toy-chain.ts';
+import { installToyClient } from '#test/support/chain/toy-client.ts';
+import { runCli } from '#test/support/cli/cli.ts';
+import { generateKeys } from '#test/support/sets/toy-sets.ts';
 
 /** Six blocks, of which block 4 has exactly this size. */
 async function buildChainWithBlockOf(bytes: number): Promise<ToyChain> {

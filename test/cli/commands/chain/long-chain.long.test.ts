@@ -1,9 +1,9 @@
 import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, expect, test } from '@jest/globals';
-import { FILES_PER_RUN } from '../../../../src/core/chain/chain.ts';
-import { startChainCli } from '../../../support/chain/cli.ts';
-import { runCli } from '../../../support/cli/cli.ts';
+import { FILES_PER_RUN } from '#core/chain/chain.ts';
+import { startChainCli } from '#test/support/chain/cli.ts';
+import { runCli } from '#test/support/cli/cli.ts';
 
 describe('a chain that has more blocks than one run takes', () => {
   test('if a chain backup reaches its limit of files per run, `serve` starts the next one at once', async () => {

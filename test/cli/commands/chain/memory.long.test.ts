@@ -4,10 +4,10 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { gzipSync, zstdCompressSync } from 'node:zlib';
 import { afterAll, describe, expect, test } from '@jest/globals';
-import { buildToyChain, buildToyTransactions } from '../../../support/chain/toy-chain.ts';
-import { PROGRAM } from '../../../support/cli/fixture.ts';
-import { measurePeakMemory } from '../../../support/memory.ts';
-import { onlyInLongRun } from '../../../support/seeds.ts';
+import { buildToyChain, buildToyTransactions } from '#test/support/chain/toy-chain.ts';
+import { PROGRAM } from '#test/support/cli/fixture.ts';
+import { measurePeakMemory } from '#test/support/memory.ts';
+import { onlyInLongRun } from '#test/support/seeds.ts';
 
 /** Of the files together: how little it takes depends on the machine. */
 const SIZE_MEGABYTES = 300;

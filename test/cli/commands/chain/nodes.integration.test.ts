@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
-import { type ChainCli, startChainCli } from '../../../support/chain/cli.ts';
+import { type ChainCli, startChainCli } from '#test/support/chain/cli.ts';
 
 let fixture: ChainCli;
 let now: Date;

@@ -1,18 +1,18 @@
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
-import { getDeploymentIfChainRunsOnAws } from '../../../../src/config/from-aws.ts';
-import type { EthereumNode } from '../../../../src/config/nodes.ts';
-import { isChainNode } from '../../../../src/config/order.ts';
-import { Config } from '../../../../src/config/schema.ts';
-import { getChainMachineName } from '../../../../src/core/aws/deployed-names.ts';
-import { buildStateMachineArn } from '../../../../src/core/aws/executions.ts';
-import { createFolderVault } from '../../../../src/local/folder/folder-vault.ts';
-import { type FakeStepFunctions, startFakeStepFunctions } from '../../../fakes/aws/step-functions.ts';
-import { type ChainCli, startChainCli } from '../../../support/chain/cli.ts';
-import { createHistoryRunner } from '../../../support/chain/toy-history.ts';
-import { DEPLOYMENT } from '../../../support/cli/on-aws.ts';
-import { readTestTime } from '../../../support/clock.ts';
-import { generateKeys } from '../../../support/sets/toy-sets.ts';
+import { getDeploymentIfChainRunsOnAws } from '#config/from-aws.ts';
+import type { EthereumNode } from '#config/nodes.ts';
+import { isChainNode } from '#config/order.ts';
+import { Config } from '#config/schema.ts';
+import { getChainMachineName } from '#core/aws/deployed-names.ts';
+import { buildStateMachineArn } from '#core/aws/executions.ts';
+import { createFolderVault } from '#local/folder/folder-vault.ts';
+import { type FakeStepFunctions, startFakeStepFunctions } from '#test/fakes/aws/step-functions.ts';
+import { type ChainCli, startChainCli } from '#test/support/chain/cli.ts';
+import { createHistoryRunner } from '#test/support/chain/toy-history.ts';
+import { DEPLOYMENT } from '#test/support/cli/on-aws.ts';
+import { readTestTime } from '#test/support/clock.ts';
+import { generateKeys } from '#test/support/sets/toy-sets.ts';
 
 const MACHINE = buildStateMachineArn(DEPLOYMENT, getChainMachineName('acme', 'consortium'));
 

@@ -1,18 +1,18 @@
 import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
-import { ChainRestorePlan } from '../../../../src/core/restore/chain-plan.ts';
-import { type NetworkCli, openNetworkCli, withTimes } from '../../../support/chain/network-cli.ts';
+import { ChainRestorePlan } from '#core/restore/chain-plan.ts';
+import { type NetworkCli, openNetworkCli, withTimes } from '#test/support/chain/network-cli.ts';
 import {
   buildIbftSeal,
   buildQbftSeal,
   buildToyChain,
   type ToyBlock,
   type ToyChain,
-} from '../../../support/chain/toy-chain.ts';
-import { installToyClient } from '../../../support/chain/toy-client.ts';
-import { buildBranch, extendChain } from '../../../support/chain/toy-network.ts';
-import '../../../support/no-pauses.ts';
+} from '#test/support/chain/toy-chain.ts';
+import { installToyClient } from '#test/support/chain/toy-client.ts';
+import { buildBranch, extendChain } from '#test/support/chain/toy-network.ts';
+import '#test/support/no-pauses.ts';
 
 let network: NetworkCli;
 beforeEach(async () => {

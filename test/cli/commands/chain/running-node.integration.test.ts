@@ -4,15 +4,15 @@ import { tmpdir } from 'node:os';
 import { dirname, join, resolve } from 'node:path';
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
 import { parse, parseDocument } from 'yaml';
-import { isChainNode } from '../../../../src/config/order.ts';
-import { parseConfig } from '../../../../src/config/parse.ts';
-import { compareWithRunningNode } from '../../../../src/features/restore/ledgers/chain/compare-node.ts';
-import type { LoadedConfig } from '../../../../src/features/shared/config.ts';
-import { startFakeEthereumNode } from '../../../fakes/chain/ethereum-node.ts';
-import { encodeWords, formatProcessList } from '../../../support/chain/process-list.ts';
-import { buildValidatorBlocks, KEYS } from '../../../support/chain/validators.ts';
-import { runCli } from '../../../support/cli/cli.ts';
-import '../../../support/no-pauses.ts';
+import { isChainNode } from '#config/order.ts';
+import { parseConfig } from '#config/parse.ts';
+import { compareWithRunningNode } from '#features/restore/ledgers/chain/compare-node.ts';
+import type { LoadedConfig } from '#features/shared/config.ts';
+import { startFakeEthereumNode } from '#test/fakes/chain/ethereum-node.ts';
+import { encodeWords, formatProcessList } from '#test/support/chain/process-list.ts';
+import { buildValidatorBlocks, KEYS } from '#test/support/chain/validators.ts';
+import { runCli } from '#test/support/cli/cli.ts';
+import '#test/support/no-pauses.ts';
 
 // A Besu validator whose image has a start script. `docker` prints prepared answers about its process.
 

@@ -1,11 +1,11 @@
 import { readdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, test } from '@jest/globals';
-import { openNetworkCli } from '../../../support/chain/network-cli.ts';
-import { buildToyChain } from '../../../support/chain/toy-chain.ts';
-import { buildBranch } from '../../../support/chain/toy-network.ts';
-import { runCli } from '../../../support/cli/cli.ts';
-import { generateKeys } from '../../../support/sets/toy-sets.ts';
+import { openNetworkCli } from '#test/support/chain/network-cli.ts';
+import { buildToyChain } from '#test/support/chain/toy-chain.ts';
+import { buildBranch } from '#test/support/chain/toy-network.ts';
+import { runCli } from '#test/support/cli/cli.ts';
+import { generateKeys } from '#test/support/sets/toy-sets.ts';
 
 test('`list` shows each backup of a chain with the blocks that it added', async () => {
   await using network = await openNetworkCli();

@@ -4,10 +4,10 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { gzipSync, zstdCompressSync } from 'node:zlib';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
-import { buildSealedChain, createMembers, type Member } from '../../../support/chain/sealed-chain.ts';
-import { writeTar } from '../../../support/chain/tar.ts';
-import { buildQbftSeal, buildToyChain, buildToyTransactions, type ToyChain } from '../../../support/chain/toy-chain.ts';
-import { runCli } from '../../../support/cli/cli.ts';
+import { buildSealedChain, createMembers, type Member } from '#test/support/chain/sealed-chain.ts';
+import { writeTar } from '#test/support/chain/tar.ts';
+import { buildQbftSeal, buildToyChain, buildToyTransactions, type ToyChain } from '#test/support/chain/toy-chain.ts';
+import { runCli } from '#test/support/cli/cli.ts';
 
 const cwd = mkdtempSync(join(tmpdir(), 'ledgerhold-chain-'));
 afterAll(() => rmSync(cwd, { recursive: true }));

@@ -3,12 +3,12 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
 import { Command } from 'commander';
-import type { CliContext, HandlerFactory } from '../../../../src/cli/command.ts';
-import { define } from '../../../../src/cli/commands/lightning/lightning.ts';
-import { connectReplica } from '../../../../src/features/lightning/connect.ts';
-import { computePublicKeyPin, generatePrivateKey } from '../../../../src/features/lightning/identity.ts';
-import { generateAgeIdentity } from '../../../../src/io/crypto/age.ts';
-import { addsChannel, toyWrites } from '../../../features/lightning/log/toy-writes.ts';
+import type { CliContext, HandlerFactory } from '#cli/command.ts';
+import { define } from '#cli/commands/lightning/lightning.ts';
+import { connectReplica } from '#features/lightning/connect.ts';
+import { computePublicKeyPin, generatePrivateKey } from '#features/lightning/identity.ts';
+import { generateAgeIdentity } from '#io/crypto/age.ts';
+import { addsChannel, toyWrites } from '#test/features/lightning/log/toy-writes.ts';
 
 let cwd: string;
 beforeEach(() => {

@@ -4,17 +4,17 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
-import { toStatusResult } from '../../../../src/cli/commands/lightning/lightning.ts';
-import { connectReplica, type Replica } from '../../../../src/features/lightning/connect.ts';
-import { computePublicKeyPin, generatePrivateKey } from '../../../../src/features/lightning/identity.ts';
-import { readSettings } from '../../../../src/features/lightning/plugin/settings.ts';
-import { Spool } from '../../../../src/features/lightning/plugin/spool.ts';
-import type { ReplicaStatus } from '../../../../src/features/lightning/ports.ts';
-import { type ReplicaServer, serveReplica } from '../../../../src/features/lightning/replica/server.ts';
-import { evaluateReplicaStatus } from '../../../../src/features/lightning/use-cases/status.ts';
-import { generateAgeIdentity } from '../../../../src/io/crypto/age.ts';
-import { addsChannel, toyWrites } from '../../../features/lightning/log/toy-writes.ts';
-import { runCli } from '../../../support/cli/cli.ts';
+import { toStatusResult } from '#cli/commands/lightning/lightning.ts';
+import { connectReplica, type Replica } from '#features/lightning/connect.ts';
+import { computePublicKeyPin, generatePrivateKey } from '#features/lightning/identity.ts';
+import { readSettings } from '#features/lightning/plugin/settings.ts';
+import { Spool } from '#features/lightning/plugin/spool.ts';
+import type { ReplicaStatus } from '#features/lightning/ports.ts';
+import { type ReplicaServer, serveReplica } from '#features/lightning/replica/server.ts';
+import { evaluateReplicaStatus } from '#features/lightning/use-cases/status.ts';
+import { generateAgeIdentity } from '#io/crypto/age.ts';
+import { addsChannel, toyWrites } from '#test/features/lightning/log/toy-writes.ts';
+import { runCli } from '#test/support/cli/cli.ts';
 
 const NEWEST = 5;
 

@@ -15,20 +15,20 @@ import { dirname, join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 import { afterEach, beforeEach, describe, expect, jest, test } from '@jest/globals';
 import { Command } from 'commander';
-import type { CliContext, CommandResult, HandlerFactory } from '../../../../src/cli/command.ts';
-import { define } from '../../../../src/cli/commands/lightning/lightning.ts';
-import { REQUIRED_OPTION } from '../../../../src/core/replication/lightning-option.ts';
-import { connectReplica } from '../../../../src/features/lightning/connect.ts';
-import { computePublicKeyPin, generatePrivateKey } from '../../../../src/features/lightning/identity.ts';
-import { readSettings, SETTINGS_FILE } from '../../../../src/features/lightning/plugin/settings.ts';
-import { ReplicatedNode } from '../../../../src/features/lightning/replica/node.ts';
-import type { ReplicaServer } from '../../../../src/features/lightning/replica/server.ts';
-import { findPluginPath } from '../../../../src/features/lightning/use-cases/setup.ts';
-import { deriveNodeId } from '../../../../src/protocols/lightning/secret.ts';
-import { OtherDisk } from '../../../fakes/lightning/other-disk.ts';
-import { PLUGIN } from '../../../fakes/lightning/plugin-process.ts';
-import { startReplica } from '../../../fakes/lightning/replica.ts';
-import { toyWrites } from '../../../features/lightning/log/toy-writes.ts';
+import type { CliContext, CommandResult, HandlerFactory } from '#cli/command.ts';
+import { define } from '#cli/commands/lightning/lightning.ts';
+import { REQUIRED_OPTION } from '#core/replication/lightning-option.ts';
+import { connectReplica } from '#features/lightning/connect.ts';
+import { computePublicKeyPin, generatePrivateKey } from '#features/lightning/identity.ts';
+import { readSettings, SETTINGS_FILE } from '#features/lightning/plugin/settings.ts';
+import { ReplicatedNode } from '#features/lightning/replica/node.ts';
+import type { ReplicaServer } from '#features/lightning/replica/server.ts';
+import { findPluginPath } from '#features/lightning/use-cases/setup.ts';
+import { deriveNodeId } from '#protocols/lightning/secret.ts';
+import { OtherDisk } from '#test/fakes/lightning/other-disk.ts';
+import { PLUGIN } from '#test/fakes/lightning/plugin-process.ts';
+import { startReplica } from '#test/fakes/lightning/replica.ts';
+import { toyWrites } from '#test/features/lightning/log/toy-writes.ts';
 
 /** A plugin that only gives its manifest. */
 const answering = (subscriptions: readonly string[], options: readonly object[] = []): string =>

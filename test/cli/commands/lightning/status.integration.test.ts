@@ -4,8 +4,8 @@ import { type AddressInfo, createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, test } from '@jest/globals';
-import { getSpoolFolder, Spool } from '../../../../src/features/lightning/plugin/spool.ts';
-import { runCli } from '../../../support/cli/cli.ts';
+import { getSpoolFolder, Spool } from '#features/lightning/plugin/spool.ts';
+import { runCli } from '#test/support/cli/cli.ts';
 
 test('lightning status raises an alarm while changes are queued locally and not yet replicated', async () => {
   const cwd = mkdtempSync(join(tmpdir(), 'ledgerhold-away-'));

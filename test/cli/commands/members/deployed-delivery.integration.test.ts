@@ -2,17 +2,17 @@ import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
-import { getDeliveryDispatchMachineName } from '../../../../src/core/aws/deployed-names.ts';
-import { buildStateMachineArn } from '../../../../src/core/aws/executions.ts';
-import { isDeliveryDue } from '../../../../src/core/members/members.ts';
-import { Instant } from '../../../../src/core/names.ts';
-import { createFolderVault } from '../../../../src/local/folder/folder-vault.ts';
-import { readMember, updateMember } from '../../../../src/vault/members/members.ts';
-import { startFakeStepFunctions } from '../../../fakes/aws/step-functions.ts';
-import { runCli } from '../../../support/cli/cli.ts';
-import { DEPLOYMENT } from '../../../support/cli/on-aws.ts';
-import { readTestTime } from '../../../support/clock.ts';
-import { generateKeys } from '../../../support/sets/toy-sets.ts';
+import { getDeliveryDispatchMachineName } from '#core/aws/deployed-names.ts';
+import { buildStateMachineArn } from '#core/aws/executions.ts';
+import { isDeliveryDue } from '#core/members/members.ts';
+import { Instant } from '#core/names.ts';
+import { createFolderVault } from '#local/folder/folder-vault.ts';
+import { startFakeStepFunctions } from '#test/fakes/aws/step-functions.ts';
+import { runCli } from '#test/support/cli/cli.ts';
+import { DEPLOYMENT } from '#test/support/cli/on-aws.ts';
+import { readTestTime } from '#test/support/clock.ts';
+import { generateKeys } from '#test/support/sets/toy-sets.ts';
+import { readMember, updateMember } from '#vault/members/members.ts';
 
 const CONFIG = `network: acme
 vault: { folder: ./vault }

@@ -7,8 +7,8 @@ import { text } from 'node:stream/consumers';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { pathToFileURL } from 'node:url';
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
-import { type ChainCli, startChainCli } from '../../../support/chain/cli.ts';
-import { PROGRAM } from '../../../support/cli/fixture.ts';
+import { type ChainCli, startChainCli } from '#test/support/chain/cli.ts';
+import { PROGRAM } from '#test/support/cli/fixture.ts';
 
 const MEMBERS = ['bank-a', 'bank-b', 'bank-hung'];
 

@@ -6,20 +6,20 @@ import { AssumeRoleCommand, STSClient } from '@aws-sdk/client-sts';
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
 import { mockClient } from 'aws-sdk-client-mock';
 import { parse } from 'yaml';
-import { inviteMember } from '../../../../src/features/members/invite.ts';
-import { createDestinationOpener } from '../../../../src/features/members/open-destination.ts';
-import { computeKeyFingerprint } from '../../../../src/io/crypto/signatures.ts';
-import { createFolderVault } from '../../../../src/local/folder/folder-vault.ts';
-import { checkDueMembers } from '../../../../src/vault/members/check.ts';
-import { readMemberVersions, updateMember } from '../../../../src/vault/members/members.ts';
-import { startFaultyS3 } from '../../../fakes/aws/faulty-s3.ts';
-import { runCli } from '../../../support/cli/cli.ts';
-import { loadTestContext } from '../../../support/context.ts';
-import { isAllowedAddOnly } from '../../../support/members/buckets.ts';
-import { createDeliveryFixture } from '../../../support/members/delivery-fixture.ts';
-import { BUCKET, KEY, MEMBER, OPERATOR, OTHERS, REGION } from '../../../support/members/iam.ts';
-import { parseTerraformModule, parseTerraformPolicies } from '../../../support/members/templates.ts';
-import { generateKeys } from '../../../support/sets/toy-sets.ts';
+import { inviteMember } from '#features/members/invite.ts';
+import { createDestinationOpener } from '#features/members/open-destination.ts';
+import { computeKeyFingerprint } from '#io/crypto/signatures.ts';
+import { createFolderVault } from '#local/folder/folder-vault.ts';
+import { startFaultyS3 } from '#test/fakes/aws/faulty-s3.ts';
+import { runCli } from '#test/support/cli/cli.ts';
+import { loadTestContext } from '#test/support/context.ts';
+import { isAllowedAddOnly } from '#test/support/members/buckets.ts';
+import { createDeliveryFixture } from '#test/support/members/delivery-fixture.ts';
+import { BUCKET, KEY, MEMBER, OPERATOR, OTHERS, REGION } from '#test/support/members/iam.ts';
+import { parseTerraformModule, parseTerraformPolicies } from '#test/support/members/templates.ts';
+import { generateKeys } from '#test/support/sets/toy-sets.ts';
+import { checkDueMembers } from '#vault/members/check.ts';
+import { readMemberVersions, updateMember } from '#vault/members/members.ts';
 
 const CONFIG = `network: acme
 vault: { folder: ./vault }

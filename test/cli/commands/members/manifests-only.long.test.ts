@@ -1,8 +1,8 @@
 import { mkdir, readdir, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
-import { type ChainCli, startChainCli } from '../../../support/chain/cli.ts';
-import { runCli } from '../../../support/cli/cli.ts';
+import { type ChainCli, startChainCli } from '#test/support/chain/cli.ts';
+import { runCli } from '#test/support/cli/cli.ts';
 
 let fixture: ChainCli;
 let now: Date;

@@ -1,16 +1,16 @@
 import { randomUUID } from 'node:crypto';
 import { tmpdir } from 'node:os';
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
-import type { MemberAction } from '../../../../src/core/members/members.ts';
-import { Instant } from '../../../../src/core/names.ts';
-import { readMembers, updateMember } from '../../../../src/vault/members/members.ts';
-import { MemberStore } from '../../../fakes/member-store.ts';
-import { runCli } from '../../../support/cli/cli.ts';
-import { type Loopback, serve } from '../../../support/loopback.ts';
-import { createApiFixture, getOperatorRegistry, PASSED_CHECK } from '../../../support/members/api-fixture.ts';
-import { serveMemberApi } from '../../../support/members/api-server.ts';
-import { deliverOrThrow } from '../../../support/members/deliver-or-throw.ts';
-import { sharedToySigner, ToyHistory } from '../../../support/members/toy-deliveries.ts';
+import type { MemberAction } from '#core/members/members.ts';
+import { Instant } from '#core/names.ts';
+import { MemberStore } from '#test/fakes/member-store.ts';
+import { runCli } from '#test/support/cli/cli.ts';
+import { type Loopback, serve } from '#test/support/loopback.ts';
+import { createApiFixture, getOperatorRegistry, PASSED_CHECK } from '#test/support/members/api-fixture.ts';
+import { serveMemberApi } from '#test/support/members/api-server.ts';
+import { deliverOrThrow } from '#test/support/members/deliver-or-throw.ts';
+import { sharedToySigner, ToyHistory } from '#test/support/members/toy-deliveries.ts';
+import { readMembers, updateMember } from '#vault/members/members.ts';
 
 const credentials = { accessKeyId: 'of-bank-a', secretAccessKey: randomUUID(), sessionToken: randomUUID() };
 const BUCKET = ['--bucket', 'bank-a-ledgers', '--region', 'eu-west-1'];

@@ -3,8 +3,8 @@ import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
-import type { PolicyDocument } from '../../../../src/core/members/bucket-policy.ts';
-import { type CliResult, runCli } from '../../../support/cli/cli.ts';
+import type { PolicyDocument } from '#core/members/bucket-policy.ts';
+import { type CliResult, runCli } from '#test/support/cli/cli.ts';
 import {
   BUCKET,
   createMemberIamSimulator,
@@ -14,14 +14,14 @@ import {
   OPERATOR,
   OTHERS,
   REGION,
-} from '../../../support/members/iam.ts';
+} from '#test/support/members/iam.ts';
 import {
   type MemberPolicies,
   parseCloudFormationPolicies,
   parseTerraformModule,
   parseTerraformPolicies,
   synthesizeCdkPolicies,
-} from '../../../support/members/templates.ts';
+} from '#test/support/members/templates.ts';
 
 const CONFIG = `
 network: acme

@@ -2,12 +2,12 @@ import { execFileSync } from 'node:child_process';
 import { mkdir, readdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
-import { createFolderVault } from '../../../../src/local/folder/folder-vault.ts';
-import { createKeyFileSigner } from '../../../../src/local/keys/key-file-signer.ts';
-import { readMemberVersions } from '../../../../src/vault/members/members.ts';
-import { type ChainCli, startChainCli } from '../../../support/chain/cli.ts';
-import { runCli } from '../../../support/cli/cli.ts';
-import { ToyHistory } from '../../../support/members/toy-deliveries.ts';
+import { createFolderVault } from '#local/folder/folder-vault.ts';
+import { createKeyFileSigner } from '#local/keys/key-file-signer.ts';
+import { type ChainCli, startChainCli } from '#test/support/chain/cli.ts';
+import { runCli } from '#test/support/cli/cli.ts';
+import { ToyHistory } from '#test/support/members/toy-deliveries.ts';
+import { readMemberVersions } from '#vault/members/members.ts';
 
 let fixture: ChainCli;
 const cli: ChainCli['cli'] = (...args) => fixture.cli(...args);

@@ -3,13 +3,13 @@ import { cp, mkdir, mkdtemp, readFile, rm, unlink, writeFile } from 'node:fs/pro
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeAll, beforeEach, describe, expect, test } from '@jest/globals';
-import type { Vault } from '../../../../src/core/vault.ts';
-import { createFolderVault } from '../../../../src/local/folder/folder-vault.ts';
-import type { MemoryVault } from '../../../fakes/memory-vault.ts';
-import type { HistoryFixture } from '../../../support/chain/toy-history.ts';
-import { runCli } from '../../../support/cli/cli.ts';
-import { copyMemberFiles, createThreeRunHistory, forkHistory } from '../../../support/members/copy.ts';
-import { generateKeys } from '../../../support/sets/toy-sets.ts';
+import type { Vault } from '#core/vault.ts';
+import { createFolderVault } from '#local/folder/folder-vault.ts';
+import type { MemoryVault } from '#test/fakes/memory-vault.ts';
+import type { HistoryFixture } from '#test/support/chain/toy-history.ts';
+import { runCli } from '#test/support/cli/cli.ts';
+import { copyMemberFiles, createThreeRunHistory, forkHistory } from '#test/support/members/copy.ts';
+import { generateKeys } from '#test/support/sets/toy-sets.ts';
 
 const NOW = new Date('2026-11-01T12:00:00Z');
 

@@ -3,17 +3,17 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { CreateBucketCommand, DeleteObjectCommand, PutBucketPolicyCommand, PutObjectCommand } from '@aws-sdk/client-s3';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
-import { createS3Client } from '../../../../src/aws/s3/client.ts';
-import { createS3Vault } from '../../../../src/aws/s3/vault.ts';
-import type { HistoryFixture } from '../../../support/chain/toy-history.ts';
-import { runCli } from '../../../support/cli/cli.ts';
+import { createS3Client } from '#aws/s3/client.ts';
+import { createS3Vault } from '#aws/s3/vault.ts';
+import type { HistoryFixture } from '#test/support/chain/toy-history.ts';
+import { runCli } from '#test/support/cli/cli.ts';
 import {
   createVersitygwAccount,
   findVersitygw,
   startVersitygw,
   type Versitygw,
-} from '../../../support/emulators/versitygw.ts';
-import { copyMemberFiles, createThreeRunHistory, forkHistory } from '../../../support/members/copy.ts';
+} from '#test/support/emulators/versitygw.ts';
+import { copyMemberFiles, createThreeRunHistory, forkHistory } from '#test/support/members/copy.ts';
 
 const binary = findVersitygw();
 

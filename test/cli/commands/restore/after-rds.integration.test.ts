@@ -1,7 +1,7 @@
 import { copyFile, readdir, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, expect, test } from '@jest/globals';
-import { type DeployedNetwork, deployToFakeRds } from '../../../support/restore/deployed-rds.ts';
+import { type DeployedNetwork, deployToFakeRds } from '#test/support/restore/deployed-rds.ts';
 
 const BANK = '  - { name: bank, protocol: canton, components: { participant: { rds: ledger } } }\n';
 const SYNC = '  - { name: sync, protocol: canton, components: { sequencer: { rds: events } } }\n';

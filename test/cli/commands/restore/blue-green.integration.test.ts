@@ -1,8 +1,8 @@
 import { describe, expect, test } from '@jest/globals';
-import type { Reading } from '../../../../src/core/sets/positions.ts';
-import { PROBE_NOTE, type ProbeResult } from '../../../../src/core/sets/probed.ts';
-import { readHolders } from '../../../../src/vault/sets/holds.ts';
-import { IN_STACK, startStack, type TestStack } from '../../../support/restore/rds-stack.ts';
+import type { Reading } from '#core/sets/positions.ts';
+import { PROBE_NOTE, type ProbeResult } from '#core/sets/probed.ts';
+import { IN_STACK, startStack, type TestStack } from '#test/support/restore/rds-stack.ts';
+import { readHolders } from '#vault/sets/holds.ts';
 
 const IDENTITY = 'PAR::bank::1220';
 

@@ -2,12 +2,12 @@ import { cp, mkdir, mkdtemp, readdir, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
-import { createFolderVault } from '../../../../src/local/folder/folder-vault.ts';
-import { copyMissingVaultObjects } from '../../../../src/vault/copies/copy-vault.ts';
-import { createHistoryRunner } from '../../../support/chain/toy-history.ts';
-import { runCli } from '../../../support/cli/cli.ts';
-import { readTestTime } from '../../../support/clock.ts';
-import { generateKeys } from '../../../support/sets/toy-sets.ts';
+import { createFolderVault } from '#local/folder/folder-vault.ts';
+import { createHistoryRunner } from '#test/support/chain/toy-history.ts';
+import { runCli } from '#test/support/cli/cli.ts';
+import { readTestTime } from '#test/support/clock.ts';
+import { generateKeys } from '#test/support/sets/toy-sets.ts';
+import { copyMissingVaultObjects } from '#vault/copies/copy-vault.ts';
 
 const CONFIG = `network: acme
 vault: { folder: ./vault }

@@ -2,11 +2,11 @@ import { createECDH, randomUUID } from 'node:crypto';
 import { chownSync, existsSync, globSync, mkdirSync, readFileSync, rmdirSync, rmSync, statSync } from 'node:fs';
 import { expect, test } from '@jest/globals';
 import { parse } from 'yaml';
-import { reserveFreePorts } from '../../../../src/io/process/supervised-program.ts';
-import { buildCliqueGenesis } from '../../../support/chain/clique.ts';
-import { CAN_RUN_CONTAINERS, ComposeMachine } from '../../../support/chain/compose-node.ts';
-import { describeWithGeth, runGeth } from '../../../support/chain/geth.ts';
-import { describeFolders } from '../../../support/restore/decoy.ts';
+import { reserveFreePorts } from '#io/process/supervised-program.ts';
+import { buildCliqueGenesis } from '#test/support/chain/clique.ts';
+import { CAN_RUN_CONTAINERS, ComposeMachine } from '#test/support/chain/compose-node.ts';
+import { describeWithGeth, runGeth } from '#test/support/chain/geth.ts';
+import { describeFolders } from '#test/support/restore/decoy.ts';
 
 const IMAGE = 'ethereum/client-go:v1.13.15';
 const OLDER_IMAGE = 'ethereum/client-go:v1.12.2';

@@ -2,13 +2,13 @@ import { chmod, mkdtemp, readdir, readFile, rm, stat, writeFile } from 'node:fs/
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from '@jest/globals';
-import { NodeName } from '../../../../src/core/names.ts';
-import { Run } from '../../../../src/core/sets/run.ts';
-import { writeSecretFile } from '../../../../src/features/restore/shared/secret-files.ts';
-import { createFolderVault } from '../../../../src/local/folder/folder-vault.ts';
-import { canton } from '../../../../src/protocols/canton/canton.ts';
-import { runCli } from '../../../support/cli/cli.ts';
-import { buildReading, generateKeys, runToyBackup } from '../../../support/sets/toy-sets.ts';
+import { NodeName } from '#core/names.ts';
+import { Run } from '#core/sets/run.ts';
+import { writeSecretFile } from '#features/restore/shared/secret-files.ts';
+import { createFolderVault } from '#local/folder/folder-vault.ts';
+import { canton } from '#protocols/canton/canton.ts';
+import { runCli } from '#test/support/cli/cli.ts';
+import { buildReading, generateKeys, runToyBackup } from '#test/support/sets/toy-sets.ts';
 
 const SLOTS = ['2026-11-01T00:00:00Z', '2026-11-01T04:00:00Z', '2026-11-01T08:00:00Z'];
 const components = ['app', 'participant'].map((name) => ({ component: name, role: name }));

@@ -1,17 +1,17 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from '@jest/globals';
-import { NetworkName } from '../../../../src/core/names.ts';
-import { COPY_TAG, DATABASE_COPIES_PREFIX } from '../../../../src/core/restore/database-copy.ts';
-import type { Vault } from '../../../../src/core/vault.ts';
-import { RestoreCopyJson } from '../../../../src/features/restore/kinds/rds/copy/copy.ts';
-import { createNetworkStatusReader } from '../../../../src/features/status/network/status.ts';
-import { forwardVault } from '../../../../src/vault/access/forward.ts';
-import { listKeys } from '../../../../src/vault/access/listing.ts';
-import { readCopyHistory, removeDatabaseCopy } from '../../../../src/vault/records/database-copies.ts';
-import { Refusal } from '../../../fakes/snapshots/wire.ts';
-import { loadTestContext } from '../../../support/context.ts';
-import { type CopyStack, startCopyStack } from '../../../support/restore/copy-stack.ts';
+import { NetworkName } from '#core/names.ts';
+import { COPY_TAG, DATABASE_COPIES_PREFIX } from '#core/restore/database-copy.ts';
+import type { Vault } from '#core/vault.ts';
+import { RestoreCopyJson } from '#features/restore/kinds/rds/copy/copy.ts';
+import { createNetworkStatusReader } from '#features/status/network/status.ts';
+import { Refusal } from '#test/fakes/snapshots/wire.ts';
+import { loadTestContext } from '#test/support/context.ts';
+import { type CopyStack, startCopyStack } from '#test/support/restore/copy-stack.ts';
+import { forwardVault } from '#vault/access/forward.ts';
+import { listKeys } from '#vault/access/listing.ts';
+import { readCopyHistory, removeDatabaseCopy } from '#vault/records/database-copies.ts';
 
 const HOUR = 3_600_000;
 const PRODUCTION = ['ledger', 'apps'];

@@ -1,16 +1,16 @@
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, test } from '@jest/globals';
-import { createRdsCopier } from '../../../../src/aws/snapshots/copier.ts';
-import { createFolderVault } from '../../../../src/local/folder/folder-vault.ts';
-import { copySnapshots } from '../../../../src/vault/copies/copy-snapshots.ts';
-import { copyMissingVaultObjects } from '../../../../src/vault/copies/copy-vault.ts';
-import { listUncopiedSnapshots } from '../../../../src/vault/copies/missing-copies.ts';
-import { createFakeRds, type FakeRds } from '../../../fakes/snapshots/rds.ts';
-import { holdStatus } from '../../../fakes/snapshots/state.ts';
-import { serveAwsJson } from '../../../support/aws-json.ts';
-import { type DeployedNetwork, deployToFakeRds } from '../../../support/restore/deployed-rds.ts';
-import { createFakeIntermediateCopier, FIRST, KEY, SECOND } from '../../../support/snapshots/copies.ts';
+import { createRdsCopier } from '#aws/snapshots/copier.ts';
+import { createFolderVault } from '#local/folder/folder-vault.ts';
+import { createFakeRds, type FakeRds } from '#test/fakes/snapshots/rds.ts';
+import { holdStatus } from '#test/fakes/snapshots/state.ts';
+import { serveAwsJson } from '#test/support/aws-json.ts';
+import { type DeployedNetwork, deployToFakeRds } from '#test/support/restore/deployed-rds.ts';
+import { createFakeIntermediateCopier, FIRST, KEY, SECOND } from '#test/support/snapshots/copies.ts';
+import { copySnapshots } from '#vault/copies/copy-snapshots.ts';
+import { copyMissingVaultObjects } from '#vault/copies/copy-vault.ts';
+import { listUncopiedSnapshots } from '#vault/copies/missing-copies.ts';
 
 const SECOND_KEY = `arn:aws:kms:eu-west-1:${SECOND}:key/second`;
 const GROUPS = `restore:

@@ -1,6 +1,6 @@
 import { tmpdir } from 'node:os';
 import { expect, test } from '@jest/globals';
-import { runCli } from '../../../support/cli/cli.ts';
+import { runCli } from '#test/support/cli/cli.ts';
 
 test('a missing folder for a restore test is a usage error, not a crash', async () => {
   const ended = await runCli(['drill', '--dir', '~/no/such/folder', '--json'], { cwd: tmpdir(), env: {} });

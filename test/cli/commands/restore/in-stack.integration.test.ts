@@ -2,24 +2,17 @@ import { readdir, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, expect, test } from '@jest/globals';
 import { generateIdentity, identityToRecipient } from 'age-encryption';
-import type { RestorePlan } from '../../../../src/core/restore/plan.ts';
-import { requireLastRun } from '../../../../src/features/restore/run/choose-plan.ts';
-import { loadPlan } from '../../../../src/features/restore/run/plans.ts';
-import { explainNoUndo } from '../../../../src/features/restore/run/undo.ts';
-import { holdStatus } from '../../../fakes/snapshots/state.ts';
-import { ServiceFault, serveAwsJson } from '../../../support/aws-json.ts';
-import { loadTestContext } from '../../../support/context.ts';
-import { readRequestBody, serve } from '../../../support/loopback.ts';
-import { describeWithPostgres } from '../../../support/postgres.ts';
-import {
-  IN_STACK,
-  OTHER_KEY,
-  OWN_KEY,
-  SECRET,
-  startStack,
-  type TestStack,
-} from '../../../support/restore/rds-stack.ts';
-import { startPostgresDemoNetwork } from '../../../support/sets/demo-network.ts';
+import type { RestorePlan } from '#core/restore/plan.ts';
+import { requireLastRun } from '#features/restore/run/choose-plan.ts';
+import { loadPlan } from '#features/restore/run/plans.ts';
+import { explainNoUndo } from '#features/restore/run/undo.ts';
+import { holdStatus } from '#test/fakes/snapshots/state.ts';
+import { ServiceFault, serveAwsJson } from '#test/support/aws-json.ts';
+import { loadTestContext } from '#test/support/context.ts';
+import { readRequestBody, serve } from '#test/support/loopback.ts';
+import { describeWithPostgres } from '#test/support/postgres.ts';
+import { IN_STACK, OTHER_KEY, OWN_KEY, SECRET, startStack, type TestStack } from '#test/support/restore/rds-stack.ts';
+import { startPostgresDemoNetwork } from '#test/support/sets/demo-network.ts';
 
 const refusal = (name: string, text = '') => ({ error: { name, message: expect.stringContaining(text) } });
 /** With the digest of `acme`, on which deployed grants depend. */

@@ -1,7 +1,7 @@
 import { describe, expect, test } from '@jest/globals';
-import { upgradeDatabase } from '../../../fakes/snapshots/versions.ts';
-import { OTHER_KEY, startStack, type TestStack, UNSEEN } from '../../../support/restore/rds-stack.ts';
-import { startWorkflowStack } from '../../../support/restore/recovery-workflow.ts';
+import { upgradeDatabase } from '#test/fakes/snapshots/versions.ts';
+import { OTHER_KEY, startStack, type TestStack, UNSEEN } from '#test/support/restore/rds-stack.ts';
+import { startWorkflowStack } from '#test/support/restore/recovery-workflow.ts';
 
 const RECOVERED = { code: 'RECOVERED' };
 const BACKUP = ['--set', '1'];

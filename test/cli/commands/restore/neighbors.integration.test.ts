@@ -1,5 +1,5 @@
 import { describe, expect, test } from '@jest/globals';
-import { follow, RdsParticipant } from '../../../support/restore/disturbed-rds.ts';
+import { follow, RdsParticipant } from '#test/support/restore/disturbed-rds.ts';
 
 const BACKUP = { node: 'bank', set: 'latest' };
 const ACCEPTED = { done: ['other-databases'] };
@@ -88,7 +88,7 @@ describe('a recovery on a shared RDS instance', () => {
     expect(checked?.message).toMatch(UNCHECKED);
     expect(checked?.loses).toContainEqual(expect.stringMatching(UNCHECKED));
 
-    const { runCli } = await import('../../../support/cli/cli.ts');
+    const { runCli } = await import('#test/support/cli/cli.ts');
     const approve = ['--stack', 'Ledger', 'restore', 'approve', String(checked?.next?.plan)];
     const { stdout } = await runCli(approve, { cwd: world.stack.folder, now: world.stack.now });
     expect(stdout.replaceAll(/\s+/g, ' ')).toMatch(UNCHECKED);

@@ -4,26 +4,20 @@ import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
-import { toInstant } from '../../../../src/core/names.ts';
-import { DrillRecord } from '../../../../src/core/sets/drill.ts';
-import { Run } from '../../../../src/core/sets/run.ts';
-import { explainOtherServer } from '../../../../src/features/restore/kinds/pgbackrest/plan/other-server.ts';
-import type { Archive } from '../../../../src/io/postgres/wal/archive.ts';
-import { createFolderVault } from '../../../../src/local/folder/folder-vault.ts';
-import { canton } from '../../../../src/protocols/canton/canton.ts';
-import { readManifest } from '../../../../src/vault/logs/manifests.ts';
-import { recordDrill } from '../../../../src/vault/sets/drills.ts';
-import { CountingVault } from '../../../fakes/counting-vault.ts';
-import { runCli } from '../../../support/cli/cli.ts';
-import { loadTestContext } from '../../../support/context.ts';
-import { writeFakeBackrest } from '../../../support/postgres/fake-backrest.ts';
-import {
-  buildReading,
-  buildToyRun,
-  createToySteps,
-  generateKeys,
-  runToyBackup,
-} from '../../../support/sets/toy-sets.ts';
+import { toInstant } from '#core/names.ts';
+import { DrillRecord } from '#core/sets/drill.ts';
+import { Run } from '#core/sets/run.ts';
+import { explainOtherServer } from '#features/restore/kinds/pgbackrest/plan/other-server.ts';
+import type { Archive } from '#io/postgres/wal/archive.ts';
+import { createFolderVault } from '#local/folder/folder-vault.ts';
+import { canton } from '#protocols/canton/canton.ts';
+import { CountingVault } from '#test/fakes/counting-vault.ts';
+import { runCli } from '#test/support/cli/cli.ts';
+import { loadTestContext } from '#test/support/context.ts';
+import { writeFakeBackrest } from '#test/support/postgres/fake-backrest.ts';
+import { buildReading, buildToyRun, createToySteps, generateKeys, runToyBackup } from '#test/support/sets/toy-sets.ts';
+import { readManifest } from '#vault/logs/manifests.ts';
+import { recordDrill } from '#vault/sets/drills.ts';
 
 const HOUR = 3_600_000;
 const NOW = Date.parse('2026-11-02T00:00:00Z');

@@ -3,9 +3,9 @@ import { existsSync, globSync } from 'node:fs';
 import { chmod, readFile, rm, stat, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, beforeEach, expect, test } from '@jest/globals';
-import { type CliFixture, PROGRAM, readText, startCliFixture } from '../../../support/cli/fixture.ts';
-import { describeWithPostgres } from '../../../support/postgres.ts';
-import { connectPostgres } from '../../../support/sets/demo-network.ts';
+import { type CliFixture, PROGRAM, readText, startCliFixture } from '#test/support/cli/fixture.ts';
+import { describeWithPostgres } from '#test/support/postgres.ts';
+import { connectPostgres } from '#test/support/sets/demo-network.ts';
 
 describeWithPostgres('one table of a dump, through a pipe into pg_restore', () => {
   let fixture: CliFixture;

@@ -1,5 +1,5 @@
 import { expect, test } from '@jest/globals';
-import { runCli } from '../../../support/cli/cli.ts';
+import { runCli } from '#test/support/cli/cli.ts';
 
 const restore = (line: string) => runCli(['restore', ...line.split(' ')], { cwd: '/no-such-folder', env: {} });
 

@@ -1,9 +1,9 @@
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, expect, test } from '@jest/globals';
-import { RestorePlan } from '../../../../src/core/restore/plan.ts';
-import { readManifest } from '../../../../src/vault/logs/manifests.ts';
-import { type DeployedNetwork, deployToFakeRds } from '../../../support/restore/deployed-rds.ts';
+import { RestorePlan } from '#core/restore/plan.ts';
+import { type DeployedNetwork, deployToFakeRds } from '#test/support/restore/deployed-rds.ts';
+import { readManifest } from '#vault/logs/manifests.ts';
 
 /** `instances`: by component. */
 async function startSynchronizer(instances: Readonly<Record<string, string>>): Promise<DeployedNetwork> {

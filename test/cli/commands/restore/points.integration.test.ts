@@ -1,9 +1,9 @@
 import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
-import { formatIsoSeconds } from '../../../../src/core/names.ts';
-import { NetworkPlan } from '../../../../src/core/restore/network-plan.ts';
-import { type RdsNetwork, startRdsNetwork } from '../../../support/restore/rds-network.ts';
+import { formatIsoSeconds } from '#core/names.ts';
+import { NetworkPlan } from '#core/restore/network-plan.ts';
+import { type RdsNetwork, startRdsNetwork } from '#test/support/restore/rds-network.ts';
 
 const HOUR = 3_600_000;
 type Numbers = Readonly<Record<string, number>>;

@@ -1,13 +1,13 @@
 import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
-import { runCli } from '../../../support/cli/cli.ts';
-import { REPLICATION_SETTINGS, type StandbyServer, startStandby } from '../../../support/postgres/standby.ts';
-import { describeWithPostgres } from '../../../support/postgres.ts';
-import { pollUntilDefined } from '../../../support/processes.ts';
-import { type RdsNetwork, startRdsNetwork } from '../../../support/restore/rds-network.ts';
-import { startToySynchronizer, type ToyRole, type ToySynchronizer } from '../../../support/restore/toy-synchronizer.ts';
-import { connectPostgres } from '../../../support/sets/demo-network.ts';
+import { runCli } from '#test/support/cli/cli.ts';
+import { REPLICATION_SETTINGS, type StandbyServer, startStandby } from '#test/support/postgres/standby.ts';
+import { describeWithPostgres } from '#test/support/postgres.ts';
+import { pollUntilDefined } from '#test/support/processes.ts';
+import { type RdsNetwork, startRdsNetwork } from '#test/support/restore/rds-network.ts';
+import { startToySynchronizer, type ToyRole, type ToySynchronizer } from '#test/support/restore/toy-synchronizer.ts';
+import { connectPostgres } from '#test/support/sets/demo-network.ts';
 
 describeWithPostgres('a network in RDS is restored to points in time', () => {
   let toy: ToySynchronizer;

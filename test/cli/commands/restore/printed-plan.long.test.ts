@@ -4,9 +4,9 @@ import { appendFile, mkdir, readFile, writeFile } from 'node:fs/promises';
 import { delimiter, join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
-import { type CliFixture, PROGRAM, startCliFixture } from '../../../support/cli/fixture.ts';
-import { describeWithPostgres } from '../../../support/postgres.ts';
-import { connectPostgres } from '../../../support/sets/demo-network.ts';
+import { type CliFixture, PROGRAM, startCliFixture } from '#test/support/cli/fixture.ts';
+import { describeWithPostgres } from '#test/support/postgres.ts';
+import { connectPostgres } from '#test/support/sets/demo-network.ts';
 
 const describeHere = existsSync(PROGRAM)
   ? describeWithPostgres

@@ -4,16 +4,16 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { gzipSync } from 'node:zlib';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
-import { ChainRestorePlan } from '../../../../src/core/restore/chain-plan.ts';
-import type { CheckedStep, ListedStep } from '../../../../src/core/restore/steps.ts';
-import { startProgram } from '../../../../src/io/process/program.ts';
-import { startFakeEthereumNode } from '../../../fakes/chain/ethereum-node.ts';
-import { buildToyChain, type ToyChain } from '../../../support/chain/toy-chain.ts';
-import { installToyClient } from '../../../support/chain/toy-client.ts';
-import { buildBranch, extendChain } from '../../../support/chain/toy-network.ts';
-import { runCli } from '../../../support/cli/cli.ts';
-import { readRequestBody, serve } from '../../../support/loopback.ts';
-import { generateKeys } from '../../../support/sets/toy-sets.ts';
+import { ChainRestorePlan } from '#core/restore/chain-plan.ts';
+import type { CheckedStep, ListedStep } from '#core/restore/steps.ts';
+import { startProgram } from '#io/process/program.ts';
+import { startFakeEthereumNode } from '#test/fakes/chain/ethereum-node.ts';
+import { buildToyChain, type ToyChain } from '#test/support/chain/toy-chain.ts';
+import { installToyClient } from '#test/support/chain/toy-client.ts';
+import { buildBranch, extendChain } from '#test/support/chain/toy-network.ts';
+import { runCli } from '#test/support/cli/cli.ts';
+import { readRequestBody, serve } from '#test/support/loopback.ts';
+import { generateKeys } from '#test/support/sets/toy-sets.ts';
 
 type Environment = Readonly<Record<string, string>>;
 

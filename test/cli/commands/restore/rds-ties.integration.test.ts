@@ -1,8 +1,8 @@
 import type { DBCluster } from '@aws-sdk/client-rds';
 import { describe, expect, test } from '@jest/globals';
-import { overrideFunction } from '../../../support/override.ts';
-import { SECRET, startStack, type TestStack, UNSEEN } from '../../../support/restore/rds-stack.ts';
-import { startWorkflowStack } from '../../../support/restore/recovery-workflow.ts';
+import { overrideFunction } from '#test/support/override.ts';
+import { SECRET, startStack, type TestStack, UNSEEN } from '#test/support/restore/rds-stack.ts';
+import { startWorkflowStack } from '#test/support/restore/recovery-workflow.ts';
 
 const ROLE = 'arn:aws:iam::111111111111:role/exports';
 const GLOBAL = { GlobalClusterIdentifier: 'world' };

@@ -2,11 +2,11 @@ import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, expect, test } from '@jest/globals';
 import { Client } from 'pg';
-import { startThrowawayPostgres } from '../../../../src/io/postgres/servers/server.ts';
-import { holdStatus } from '../../../fakes/snapshots/state.ts';
-import { ServiceFault, serveAwsJson } from '../../../support/aws-json.ts';
-import { describeWithPostgres } from '../../../support/postgres.ts';
-import { IN_STACK, OWN_KEY, startStack, type TestStack, UNSEEN } from '../../../support/restore/rds-stack.ts';
+import { startThrowawayPostgres } from '#io/postgres/servers/server.ts';
+import { holdStatus } from '#test/fakes/snapshots/state.ts';
+import { ServiceFault, serveAwsJson } from '#test/support/aws-json.ts';
+import { describeWithPostgres } from '#test/support/postgres.ts';
+import { IN_STACK, OWN_KEY, startStack, type TestStack, UNSEEN } from '#test/support/restore/rds-stack.ts';
 
 const RECOVERED = { code: 'RECOVERED' };
 

@@ -2,9 +2,9 @@ import { execFile } from 'node:child_process';
 import { delimiter } from 'node:path';
 import { promisify } from 'node:util';
 import { expect, test } from '@jest/globals';
-import { startCliFixture } from '../../../support/cli/fixture.ts';
-import { describeWithPostgres } from '../../../support/postgres.ts';
-import { connectPostgres } from '../../../support/sets/demo-network.ts';
+import { startCliFixture } from '#test/support/cli/fixture.ts';
+import { describeWithPostgres } from '#test/support/postgres.ts';
+import { connectPostgres } from '#test/support/sets/demo-network.ts';
 
 /** No server takes this table's row again. */
 const REFUSED_ROWS = `

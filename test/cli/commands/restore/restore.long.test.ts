@@ -2,16 +2,16 @@ import { existsSync } from 'node:fs';
 import { chmod, readdir, readFile, rename, rm, stat, writeFile } from 'node:fs/promises';
 import { basename, join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
-import { Instant } from '../../../../src/core/names.ts';
-import type { LeftOut } from '../../../../src/core/restore/left-out.ts';
-import type { LeftoverDatabase } from '../../../../src/core/restore/leftover-databases.ts';
-import { RestorePlan } from '../../../../src/core/restore/plan.ts';
-import { createFolderVault } from '../../../../src/local/folder/folder-vault.ts';
-import { createKeyFileSigner } from '../../../../src/local/keys/key-file-signer.ts';
-import { appendRestoreEntryForPlan } from '../../../../src/vault/records/restores.ts';
-import { type CliFixture, readText, startCliFixture } from '../../../support/cli/fixture.ts';
-import { describeWithPostgres } from '../../../support/postgres.ts';
-import { connectPostgres } from '../../../support/sets/demo-network.ts';
+import { Instant } from '#core/names.ts';
+import type { LeftOut } from '#core/restore/left-out.ts';
+import type { LeftoverDatabase } from '#core/restore/leftover-databases.ts';
+import { RestorePlan } from '#core/restore/plan.ts';
+import { createFolderVault } from '#local/folder/folder-vault.ts';
+import { createKeyFileSigner } from '#local/keys/key-file-signer.ts';
+import { type CliFixture, readText, startCliFixture } from '#test/support/cli/fixture.ts';
+import { describeWithPostgres } from '#test/support/postgres.ts';
+import { connectPostgres } from '#test/support/sets/demo-network.ts';
+import { appendRestoreEntryForPlan } from '#vault/records/restores.ts';
 
 const built = existsSync(join(import.meta.dirname, '../../../../dist/ledgerhold.js'));
 const describeHere = built

@@ -1,5 +1,5 @@
 import { expect, test } from '@jest/globals';
-import { startStack, type TestStack } from '../../../support/restore/rds-stack.ts';
+import { startStack, type TestStack } from '#test/support/restore/rds-stack.ts';
 
 const BACKUP = ['--set', '1'];
 

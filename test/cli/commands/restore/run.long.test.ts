@@ -2,19 +2,19 @@ import { existsSync } from 'node:fs';
 import { copyFile, mkdir, readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, beforeEach, expect, test } from '@jest/globals';
-import { listLastRuns, openJournal } from '../../../../src/features/restore/records/journal.ts';
-import type { toRecoveryRunJson } from '../../../../src/features/restore/run/json.ts';
-import { generateAgeIdentity } from '../../../../src/io/crypto/age.ts';
-import { splitShellWords } from '../../../../src/io/process/shell-words.ts';
-import { findNewestSetSeq } from '../../../../src/vault/logs/manifests.ts';
-import { readEvidenceWithKeys } from '../../../../src/vault/records/evidence.ts';
-import type { CliOptions } from '../../../support/cli/cli.ts';
-import { runCli } from '../../../support/cli/cli.ts';
-import type { CliFixture } from '../../../support/cli/fixture.ts';
-import { readText, startCliFixture, waitForResult } from '../../../support/cli/fixture.ts';
-import { loadTestContext } from '../../../support/context.ts';
-import { describeWithPostgres } from '../../../support/postgres.ts';
-import { connectPostgres } from '../../../support/sets/demo-network.ts';
+import { listLastRuns, openJournal } from '#features/restore/records/journal.ts';
+import type { toRecoveryRunJson } from '#features/restore/run/json.ts';
+import { generateAgeIdentity } from '#io/crypto/age.ts';
+import { splitShellWords } from '#io/process/shell-words.ts';
+import type { CliOptions } from '#test/support/cli/cli.ts';
+import { runCli } from '#test/support/cli/cli.ts';
+import type { CliFixture } from '#test/support/cli/fixture.ts';
+import { readText, startCliFixture, waitForResult } from '#test/support/cli/fixture.ts';
+import { loadTestContext } from '#test/support/context.ts';
+import { describeWithPostgres } from '#test/support/postgres.ts';
+import { connectPostgres } from '#test/support/sets/demo-network.ts';
+import { findNewestSetSeq } from '#vault/logs/manifests.ts';
+import { readEvidenceWithKeys } from '#vault/records/evidence.ts';
 
 /** Notes each call, and plays a cluster whose pods are this test's toy. */
 const KUBECTL = `#!/bin/sh

@@ -2,10 +2,10 @@ import { randomUUID } from 'node:crypto';
 import { cp, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
-import { NetworkPlan } from '../../../../src/core/restore/network-plan.ts';
-import { writeFakeBackrest } from '../../../support/postgres/fake-backrest.ts';
-import { type RdsNetwork, startRdsNetwork } from '../../../support/restore/rds-network.ts';
-import { generateKeys } from '../../../support/sets/toy-sets.ts';
+import { NetworkPlan } from '#core/restore/network-plan.ts';
+import { writeFakeBackrest } from '#test/support/postgres/fake-backrest.ts';
+import { type RdsNetwork, startRdsNetwork } from '#test/support/restore/rds-network.ts';
+import { generateKeys } from '#test/support/sets/toy-sets.ts';
 
 const HOUR = 3_600_000;
 

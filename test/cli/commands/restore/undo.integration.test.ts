@@ -1,5 +1,5 @@
 import { describe, expect, test } from '@jest/globals';
-import { follow, RdsParticipant } from '../../../support/restore/disturbed-rds.ts';
+import { follow, RdsParticipant } from '#test/support/restore/disturbed-rds.ts';
 
 const NODE = { node: 'bank' };
 

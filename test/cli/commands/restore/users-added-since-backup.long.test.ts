@@ -1,12 +1,11 @@
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
-import { createDemoParticipant } from '../../../../src/cli/demo/network/participant.ts';
-import { Instant } from '../../../../src/core/names.ts';
-import { RestorePlan } from '../../../../src/core/restore/plan.ts';
-import { createFolderVault } from '../../../../src/local/folder/folder-vault.ts';
-import { createKeyFileSigner } from '../../../../src/local/keys/key-file-signer.ts';
-import { appendRestoreEntryForPlan } from '../../../../src/vault/records/restores.ts';
+import { createDemoParticipant } from '#cli/demo/network/participant.ts';
+import { Instant } from '#core/names.ts';
+import { RestorePlan } from '#core/restore/plan.ts';
+import { createFolderVault } from '#local/folder/folder-vault.ts';
+import { createKeyFileSigner } from '#local/keys/key-file-signer.ts';
 import {
   addUser,
   buildActAsRight,
@@ -14,8 +13,9 @@ import {
   createEmptyParticipant,
   type MockLedgerApi,
   startLedgerApi,
-} from '../../../fakes/canton/ledger-api.ts';
-import { type CliFixture, readText, startCliFixture } from '../../../support/cli/fixture.ts';
+} from '#test/fakes/canton/ledger-api.ts';
+import { type CliFixture, readText, startCliFixture } from '#test/support/cli/fixture.ts';
+import { appendRestoreEntryForPlan } from '#vault/records/restores.ts';
 
 let fixture: CliFixture;
 let participant: MockLedgerApi;

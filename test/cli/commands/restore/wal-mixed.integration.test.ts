@@ -2,10 +2,10 @@ import { randomUUID } from 'node:crypto';
 import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from '@jest/globals';
-import { formatIsoSeconds } from '../../../../src/core/names.ts';
-import { NetworkPlan } from '../../../../src/core/restore/network-plan.ts';
-import { writeFakeBackrest } from '../../../support/postgres/fake-backrest.ts';
-import { type RdsNetwork, startRdsNetwork } from '../../../support/restore/rds-network.ts';
+import { formatIsoSeconds } from '#core/names.ts';
+import { NetworkPlan } from '#core/restore/network-plan.ts';
+import { writeFakeBackrest } from '#test/support/postgres/fake-backrest.ts';
+import { type RdsNetwork, startRdsNetwork } from '#test/support/restore/rds-network.ts';
 
 const HOUR = 3_600_000;
 

@@ -5,16 +5,16 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
-import { NetworkPlan } from '../../../../src/core/restore/network-plan.ts';
-import type { Command } from '../../../../src/core/restore/plan.ts';
-import { requireToolFolder } from '../../../../src/io/postgres/tool-folder.ts';
-import { reserveFreePorts } from '../../../../src/io/process/supervised-program.ts';
-import { generateSigningKeyFile } from '../../../../src/local/keys/key-file-signer.ts';
-import { runCli } from '../../../support/cli/cli.ts';
-import { hasBackrest } from '../../../support/postgres/pgbackrest.ts';
-import { describeWithPostgres } from '../../../support/postgres.ts';
-import { pollUntilDefined } from '../../../support/processes.ts';
-import { SCHEMA } from '../../../support/restore/toy-synchronizer.ts';
+import { NetworkPlan } from '#core/restore/network-plan.ts';
+import type { Command } from '#core/restore/plan.ts';
+import { requireToolFolder } from '#io/postgres/tool-folder.ts';
+import { reserveFreePorts } from '#io/process/supervised-program.ts';
+import { generateSigningKeyFile } from '#local/keys/key-file-signer.ts';
+import { runCli } from '#test/support/cli/cli.ts';
+import { hasBackrest } from '#test/support/postgres/pgbackrest.ts';
+import { describeWithPostgres } from '#test/support/postgres.ts';
+import { pollUntilDefined } from '#test/support/processes.ts';
+import { SCHEMA } from '#test/support/restore/toy-synchronizer.ts';
 
 const run = promisify(execFile);
 

@@ -1,12 +1,12 @@
 import { json } from 'node:stream/consumers';
 import { describe, expect, test } from '@jest/globals';
-import { readOrElse } from '../../../../src/core/errors.ts';
-import { EksRequest } from '../../../../src/core/restore/eks-function.ts';
-import { createWorkloads } from '../../../../src/io/kubernetes/workloads.ts';
-import { createFakeCluster } from '../../../fakes/kubernetes.ts';
-import { serve } from '../../../support/loopback.ts';
-import { UNSEEN } from '../../../support/restore/rds-stack.ts';
-import { startWorkflowStack } from '../../../support/restore/recovery-workflow.ts';
+import { readOrElse } from '#core/errors.ts';
+import { EksRequest } from '#core/restore/eks-function.ts';
+import { createWorkloads } from '#io/kubernetes/workloads.ts';
+import { createFakeCluster } from '#test/fakes/kubernetes.ts';
+import { serve } from '#test/support/loopback.ts';
+import { UNSEEN } from '#test/support/restore/rds-stack.ts';
+import { startWorkflowStack } from '#test/support/restore/recovery-workflow.ts';
 
 /** The fake databases have no connections, so only a person can say that the node runs. */
 const DONE = [...UNSEEN.filter((id) => !/^(stop|start)-/.test(id)), 'up-bank'];

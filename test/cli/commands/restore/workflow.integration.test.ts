@@ -1,18 +1,18 @@
 import { readdirSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, jest, test } from '@jest/globals';
-import { Sha256 } from '../../../../src/core/names.ts';
-import { readCheckpoint } from '../../../../src/core/restore/checkpoint.ts';
-import { INVOCATION_SECONDS } from '../../../../src/core/restore/workflow.ts';
-import { approveRestore } from '../../../../src/features/restore/plan/approve.ts';
-import { openJournal, readLastRun } from '../../../../src/features/restore/records/journal.ts';
-import { readStoredNodePlans } from '../../../../src/features/restore/run/workflow/stored-plans.ts';
-import { type FakeService, startFakeEcs } from '../../../fakes/ecs.ts';
-import { becomeAvailableAfter } from '../../../fakes/snapshots/state.ts';
-import { loadTestContext } from '../../../support/context.ts';
-import { OTHER_KEY, SECRET, UNSEEN } from '../../../support/restore/rds-stack.ts';
-import { startWorkflowStack, type WorkflowStack } from '../../../support/restore/recovery-workflow.ts';
-import { testInLongRun } from '../../../support/seeds.ts';
+import { Sha256 } from '#core/names.ts';
+import { readCheckpoint } from '#core/restore/checkpoint.ts';
+import { INVOCATION_SECONDS } from '#core/restore/workflow.ts';
+import { approveRestore } from '#features/restore/plan/approve.ts';
+import { openJournal, readLastRun } from '#features/restore/records/journal.ts';
+import { readStoredNodePlans } from '#features/restore/run/workflow/stored-plans.ts';
+import { type FakeService, startFakeEcs } from '#test/fakes/ecs.ts';
+import { becomeAvailableAfter } from '#test/fakes/snapshots/state.ts';
+import { loadTestContext } from '#test/support/context.ts';
+import { OTHER_KEY, SECRET, UNSEEN } from '#test/support/restore/rds-stack.ts';
+import { startWorkflowStack, type WorkflowStack } from '#test/support/restore/recovery-workflow.ts';
+import { testInLongRun } from '#test/support/seeds.ts';
 
 const NODE = { node: 'bank' };
 /** Does not wait the five minutes by which the log is behind. */

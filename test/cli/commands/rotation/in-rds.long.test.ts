@@ -2,29 +2,25 @@ import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
-import { openS3Vault } from '../../../../src/aws/open.ts';
-import { createCaptureDispatcher } from '../../../../src/aws/sets/deployed-captures.ts';
-import { createRdsSource, createRdsTracker } from '../../../../src/aws/snapshots/captures.ts';
-import { getBackupMachineName } from '../../../../src/core/aws/deployed-names.ts';
-import { buildStateMachineArn } from '../../../../src/core/aws/executions.ts';
-import type { ThrowawayPostgres } from '../../../../src/io/postgres/servers/server.ts';
-import { createFolderVault } from '../../../../src/local/folder/folder-vault.ts';
-import { canton } from '../../../../src/protocols/canton/canton.ts';
-import { copyMissingVaultObjects } from '../../../../src/vault/copies/copy-vault.ts';
-import { startFaultyS3 } from '../../../fakes/aws/faulty-s3.ts';
-import {
-  type FakeExecution,
-  type FakeStepFunctions,
-  startFakeStepFunctions,
-} from '../../../fakes/aws/step-functions.ts';
-import { databaseCalls } from '../../../fakes/snapshots/databases.ts';
-import { createFakeRds, type FakeRds } from '../../../fakes/snapshots/rds.ts';
-import { holdStatus } from '../../../fakes/snapshots/state.ts';
-import { runCli } from '../../../support/cli/cli.ts';
-import { startTestPostgres } from '../../../support/postgres/test-server.ts';
-import { describeWithPostgres } from '../../../support/postgres.ts';
-import { connectPostgres } from '../../../support/sets/demo-network.ts';
-import { createToySteps, generateKeys } from '../../../support/sets/toy-sets.ts';
+import { openS3Vault } from '#aws/open.ts';
+import { createCaptureDispatcher } from '#aws/sets/deployed-captures.ts';
+import { createRdsSource, createRdsTracker } from '#aws/snapshots/captures.ts';
+import { getBackupMachineName } from '#core/aws/deployed-names.ts';
+import { buildStateMachineArn } from '#core/aws/executions.ts';
+import type { ThrowawayPostgres } from '#io/postgres/servers/server.ts';
+import { createFolderVault } from '#local/folder/folder-vault.ts';
+import { canton } from '#protocols/canton/canton.ts';
+import { startFaultyS3 } from '#test/fakes/aws/faulty-s3.ts';
+import { type FakeExecution, type FakeStepFunctions, startFakeStepFunctions } from '#test/fakes/aws/step-functions.ts';
+import { databaseCalls } from '#test/fakes/snapshots/databases.ts';
+import { createFakeRds, type FakeRds } from '#test/fakes/snapshots/rds.ts';
+import { holdStatus } from '#test/fakes/snapshots/state.ts';
+import { runCli } from '#test/support/cli/cli.ts';
+import { startTestPostgres } from '#test/support/postgres/test-server.ts';
+import { describeWithPostgres } from '#test/support/postgres.ts';
+import { connectPostgres } from '#test/support/sets/demo-network.ts';
+import { createToySteps, generateKeys } from '#test/support/sets/toy-sets.ts';
+import { copyMissingVaultObjects } from '#vault/copies/copy-vault.ts';
 
 const DEPLOYMENT = { account: '111111111111', region: 'eu-central-1' };
 const [FIRST, SECOND, THIRD] = ['5a', '6b', '7c'].map((pair) => `1220${pair.repeat(32)}`) as [string, string, string];

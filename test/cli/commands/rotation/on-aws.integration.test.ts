@@ -1,6 +1,6 @@
 import { expect, test } from '@jest/globals';
-import { runCli } from '../../../support/cli/cli.ts';
-import { createExecutionSteps, startAwsFixture } from '../../../support/cli/on-aws.ts';
+import { runCli } from '#test/support/cli/cli.ts';
+import { createExecutionSteps, startAwsFixture } from '#test/support/cli/on-aws.ts';
 
 test('key rotation reports revoking as unsafe if it is unknown whether the backup has the node’s keys', async () => {
   await using on = await startAwsFixture();

@@ -2,11 +2,11 @@ import { chmod, mkdir, mkdtemp, readdir, rm, symlink, writeFile } from 'node:fs/
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
-import type { ThrowawayPostgres } from '../../../../src/io/postgres/servers/server.ts';
-import { generateSigningKeyFile } from '../../../../src/local/keys/key-file-signer.ts';
-import { runCli } from '../../../support/cli/cli.ts';
-import { describeWithPostgres } from '../../../support/postgres.ts';
-import { appendEvent, queryValue, startVolumeDatabases } from '../../../support/sets/volume-databases.ts';
+import type { ThrowawayPostgres } from '#io/postgres/servers/server.ts';
+import { generateSigningKeyFile } from '#local/keys/key-file-signer.ts';
+import { runCli } from '#test/support/cli/cli.ts';
+import { describeWithPostgres } from '#test/support/postgres.ts';
+import { appendEvent, queryValue, startVolumeDatabases } from '#test/support/sets/volume-databases.ts';
 
 const KEY = `1220${'5a'.repeat(32)}`;
 

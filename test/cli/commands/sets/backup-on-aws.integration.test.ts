@@ -1,17 +1,14 @@
 import { rename, symlink } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
-import { Config } from '../../../../src/config/schema.ts';
-import { Run } from '../../../../src/core/sets/run.ts';
-import { lookUpError } from '../../../../src/features/backup/aws/error-docs.ts';
-import {
-  openExecutionsClientForNode,
-  openExecutionsClientsForNodes,
-} from '../../../../src/features/backup/open-executions.ts';
-import type { TerminationSignal } from '../../../../src/features/shared/errors/interrupted.ts';
-import type { FakeExecution } from '../../../fakes/aws/step-functions.ts';
-import { runCli } from '../../../support/cli/cli.ts';
-import { createExecutionSteps, DEPLOYMENT, startAwsFixture } from '../../../support/cli/on-aws.ts';
+import { Config } from '#config/schema.ts';
+import { Run } from '#core/sets/run.ts';
+import { lookUpError } from '#features/backup/aws/error-docs.ts';
+import { openExecutionsClientForNode, openExecutionsClientsForNodes } from '#features/backup/open-executions.ts';
+import type { TerminationSignal } from '#features/shared/errors/interrupted.ts';
+import type { FakeExecution } from '#test/fakes/aws/step-functions.ts';
+import { runCli } from '#test/support/cli/cli.ts';
+import { createExecutionSteps, DEPLOYMENT, startAwsFixture } from '#test/support/cli/on-aws.ts';
 
 // Each follows real calls to a server on loopback, with pauses between them.
 

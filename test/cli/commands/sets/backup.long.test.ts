@@ -3,11 +3,11 @@ import { readdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
-import { type CliFixture, startCliFixture, waitForResult } from '../../../support/cli/fixture.ts';
-import { describeWithPostgres } from '../../../support/postgres.ts';
-import { pollUntilDefined } from '../../../support/processes.ts';
-import { connectPostgres } from '../../../support/sets/demo-network.ts';
-import { FAULTS, type FaultName } from '../../../support/sets/endpoint-faults.ts';
+import { type CliFixture, startCliFixture, waitForResult } from '#test/support/cli/fixture.ts';
+import { describeWithPostgres } from '#test/support/postgres.ts';
+import { pollUntilDefined } from '#test/support/processes.ts';
+import { connectPostgres } from '#test/support/sets/demo-network.ts';
+import { FAULTS, type FaultName } from '#test/support/sets/endpoint-faults.ts';
 
 const built = existsSync(join(import.meta.dirname, '../../../../dist/ledgerhold.js'));
 const describeHere = built

@@ -1,20 +1,20 @@
 import { readFile, utimes, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, test } from '@jest/globals';
-import { run as retainNode } from '../../../../lambdas/retain-node/run.ts';
-import { createSnapshotJanitor } from '../../../../src/aws/snapshots/janitor.ts';
-import { NodeName } from '../../../../src/core/names.ts';
-import type { Signer } from '../../../../src/core/ports.ts';
-import type { RetentionPolicy } from '../../../../src/core/sets/retention-policy.ts';
-import { DAY_MS } from '../../../../src/core/time/day.ts';
-import { toSlot } from '../../../../src/core/time/schedule.ts';
-import { createFolderJanitor } from '../../../../src/local/folder/folder-vault.ts';
-import { getProtocol } from '../../../../src/protocols/registry.ts';
-import { getLeasesPrefix } from '../../../../src/vault/layout/layout.ts';
-import { requestForget } from '../../../../src/vault/sets/forget-requests.ts';
-import { serve } from '../../../support/loopback.ts';
-import { startStack, type TestStack } from '../../../support/restore/rds-stack.ts';
-import { generateKeys } from '../../../support/sets/toy-sets.ts';
+import { createSnapshotJanitor } from '#aws/snapshots/janitor.ts';
+import { NodeName } from '#core/names.ts';
+import type { Signer } from '#core/ports.ts';
+import type { RetentionPolicy } from '#core/sets/retention-policy.ts';
+import { DAY_MS } from '#core/time/day.ts';
+import { toSlot } from '#core/time/schedule.ts';
+import { run as retainNode } from '#lambdas/retain-node/run.ts';
+import { createFolderJanitor } from '#local/folder/folder-vault.ts';
+import { getProtocol } from '#protocols/registry.ts';
+import { serve } from '#test/support/loopback.ts';
+import { startStack, type TestStack } from '#test/support/restore/rds-stack.ts';
+import { generateKeys } from '#test/support/sets/toy-sets.ts';
+import { getLeasesPrefix } from '#vault/layout/layout.ts';
+import { requestForget } from '#vault/sets/forget-requests.ts';
 
 const CALLER = 'arn:aws:sts::111111111111:assumed-role/OnCall/ann';
 

@@ -4,16 +4,16 @@ import { type AddressInfo, connect, createServer } from 'node:net';
 import { join } from 'node:path';
 import { pipeline } from 'node:stream';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
-import { EndReceipt } from '../../../../src/core/sets/receipts.ts';
-import { createFolderVault } from '../../../../src/local/folder/folder-vault.ts';
-import { readIfCited } from '../../../../src/vault/logs/documents.ts';
-import { findNewestManifest } from '../../../../src/vault/sets/newest.ts';
-import { runCli } from '../../../support/cli/cli.ts';
-import type { StandbyServer } from '../../../support/postgres/standby.ts';
-import { createStandbySite, queryValue, type StandbySite, toPlainUrl } from '../../../support/postgres/standby-site.ts';
-import { describeWithPostgres } from '../../../support/postgres.ts';
-import { pollUntilDefined } from '../../../support/processes.ts';
-import { BFT_DATABASES, buildBftSchemas, startBftStandIn } from '../../../support/sets/bft-stand-in.ts';
+import { EndReceipt } from '#core/sets/receipts.ts';
+import { createFolderVault } from '#local/folder/folder-vault.ts';
+import { runCli } from '#test/support/cli/cli.ts';
+import type { StandbyServer } from '#test/support/postgres/standby.ts';
+import { createStandbySite, queryValue, type StandbySite, toPlainUrl } from '#test/support/postgres/standby-site.ts';
+import { describeWithPostgres } from '#test/support/postgres.ts';
+import { pollUntilDefined } from '#test/support/processes.ts';
+import { BFT_DATABASES, buildBftSchemas, startBftStandIn } from '#test/support/sets/bft-stand-in.ts';
+import { readIfCited } from '#vault/logs/documents.ts';
+import { findNewestManifest } from '#vault/sets/newest.ts';
 
 describeWithPostgres('the commands, with `dumpFrom`', () => {
   let site: StandbySite;

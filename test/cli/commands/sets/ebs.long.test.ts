@@ -15,17 +15,17 @@ import {
 } from '@aws-sdk/client-ec2';
 import { CreateKeyCommand, KMSClient } from '@aws-sdk/client-kms';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
-import type { RestorePlan } from '../../../../src/core/restore/plan.ts';
-import { isByHand } from '../../../../src/core/restore/steps.ts';
-import type { ThrowawayPostgres } from '../../../../src/io/postgres/servers/server.ts';
-import { generateSigningKeyFile } from '../../../../src/local/keys/key-file-signer.ts';
-import { runCli } from '../../../support/cli/cli.ts';
-import { describeWithEmulator, findEmulatorBin } from '../../../support/emulators/emulator.ts';
-import { type Moto, startMoto } from '../../../support/emulators/moto.ts';
-import type { Operator } from '../../../support/restore/recover.ts';
-import { recover } from '../../../support/restore/recover.ts';
-import { connectPostgres } from '../../../support/sets/demo-network.ts';
-import { appendEvent, queryValue, startVolumeDatabases } from '../../../support/sets/volume-databases.ts';
+import type { RestorePlan } from '#core/restore/plan.ts';
+import { isByHand } from '#core/restore/steps.ts';
+import type { ThrowawayPostgres } from '#io/postgres/servers/server.ts';
+import { generateSigningKeyFile } from '#local/keys/key-file-signer.ts';
+import { runCli } from '#test/support/cli/cli.ts';
+import { describeWithEmulator, findEmulatorBin } from '#test/support/emulators/emulator.ts';
+import { type Moto, startMoto } from '#test/support/emulators/moto.ts';
+import type { Operator } from '#test/support/restore/recover.ts';
+import { recover } from '#test/support/restore/recover.ts';
+import { connectPostgres } from '#test/support/sets/demo-network.ts';
+import { appendEvent, queryValue, startVolumeDatabases } from '#test/support/sets/volume-databases.ts';
 
 const ZONE = 'us-east-1b';
 

@@ -3,10 +3,10 @@ import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
-import { createLeaseHolderId } from '../../../../src/local/holder.ts';
-import { generateSigningKeyFile } from '../../../../src/local/keys/key-file-signer.ts';
-import { runCli } from '../../../support/cli/cli.ts';
-import { type Loopback, serve } from '../../../support/loopback.ts';
+import { createLeaseHolderId } from '#local/holder.ts';
+import { generateSigningKeyFile } from '#local/keys/key-file-signer.ts';
+import { runCli } from '#test/support/cli/cli.ts';
+import { type Loopback, serve } from '#test/support/loopback.ts';
 
 describe('a node that a backup has stopped', () => {
   let cwd = '';

@@ -1,10 +1,10 @@
 import { cp, readFile, writeFile } from 'node:fs/promises';
 import { expect, test } from '@jest/globals';
-import { LedgerHistoryJson } from '../../../../src/core/history/json.ts';
-import { createFolderJanitor } from '../../../../src/local/folder/folder-vault.ts';
-import { runCli } from '../../../support/cli/cli.ts';
-import { createPruningNode, DAY_MS } from '../../../support/history/node.ts';
-import { useStatusFolder } from '../../../support/status-folder.ts';
+import { LedgerHistoryJson } from '#core/history/json.ts';
+import { createFolderJanitor } from '#local/folder/folder-vault.ts';
+import { runCli } from '#test/support/cli/cli.ts';
+import { createPruningNode, DAY_MS } from '#test/support/history/node.ts';
+import { useStatusFolder } from '#test/support/status-folder.ts';
 
 const folder = useStatusFolder();
 

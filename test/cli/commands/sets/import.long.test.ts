@@ -4,16 +4,16 @@ import { cpSync, existsSync, mkdtempSync, readFileSync, rmSync, utimesSync, writ
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, beforeEach, expect, test } from '@jest/globals';
-import { VALIDATOR_APP_SCHEMA } from '../../../../src/cli/demo/network/schema.ts';
-import { generateSigningKeyFile } from '../../../../src/local/keys/key-file-signer.ts';
-import { requireParticipantId } from '../../../../src/protocols/canton/positions.ts';
-import { runCli } from '../../../support/cli/cli.ts';
-import { serve } from '../../../support/loopback.ts';
-import { startTestPostgres } from '../../../support/postgres/test-server.ts';
-import { describeWithPostgres } from '../../../support/postgres.ts';
-import { fillCantonNode, RECORDED_AT, runSql } from '../../../support/sets/canton-databases.ts';
-import { CANTON_ROLES, loadRecordedFacts } from '../../../support/sets/canton-facts.ts';
-import { buildIdentitiesDump } from '../../../support/sets/identities.ts';
+import { VALIDATOR_APP_SCHEMA } from '#cli/demo/network/schema.ts';
+import { generateSigningKeyFile } from '#local/keys/key-file-signer.ts';
+import { requireParticipantId } from '#protocols/canton/positions.ts';
+import { runCli } from '#test/support/cli/cli.ts';
+import { serve } from '#test/support/loopback.ts';
+import { startTestPostgres } from '#test/support/postgres/test-server.ts';
+import { describeWithPostgres } from '#test/support/postgres.ts';
+import { fillCantonNode, RECORDED_AT, runSql } from '#test/support/sets/canton-databases.ts';
+import { CANTON_ROLES, loadRecordedFacts } from '#test/support/sets/canton-facts.ts';
+import { buildIdentitiesDump } from '#test/support/sets/identities.ts';
 
 /** Sets the time in the header of a custom-format dump: seven integers, of a sign and four bytes each. */
 function setDumpTime(file: string, at: Date): void {

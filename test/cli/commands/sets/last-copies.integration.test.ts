@@ -1,14 +1,14 @@
 import { glob, rename, rm, truncate } from 'node:fs/promises';
 import { expect, test } from '@jest/globals';
-import { createFolderVault } from '../../../../src/local/folder/folder-vault.ts';
-import { copyMissingVaultObjects } from '../../../../src/vault/copies/copy-vault.ts';
-import { readEvidenceWithKeys } from '../../../../src/vault/records/evidence.ts';
-import { planRetention } from '../../../../src/vault/retention/retain.ts';
-import { runCli } from '../../../support/cli/cli.ts';
-import { readTestTime } from '../../../support/clock.ts';
-import { changeBytes } from '../../../support/kinds/cli-site.ts';
-import { healthy, runToyBackup } from '../../../support/sets/toy-sets.ts';
-import { BACKED_UP_AT, SET_NODE, useStatusFolder } from '../../../support/status-folder.ts';
+import { createFolderVault } from '#local/folder/folder-vault.ts';
+import { runCli } from '#test/support/cli/cli.ts';
+import { readTestTime } from '#test/support/clock.ts';
+import { changeBytes } from '#test/support/kinds/cli-site.ts';
+import { healthy, runToyBackup } from '#test/support/sets/toy-sets.ts';
+import { BACKED_UP_AT, SET_NODE, useStatusFolder } from '#test/support/status-folder.ts';
+import { copyMissingVaultObjects } from '#vault/copies/copy-vault.ts';
+import { readEvidenceWithKeys } from '#vault/records/evidence.ts';
+import { planRetention } from '#vault/retention/retain.ts';
 
 const folder = useStatusFolder();
 const run = async (...args: string[]) => (await runCli([...args, '--json'], { cwd: folder.resolve() })).json();

@@ -1,15 +1,15 @@
 import { describe, expect, test } from '@jest/globals';
-import { toCanonicalBytes } from '../../../../src/core/canonical.ts';
-import { assertNewestSignerKnown } from '../../../../src/features/restore/shared/unknown-signer.ts';
-import { copyMissingVaultObjects } from '../../../../src/vault/copies/copy-vault.ts';
-import { getManifestKey } from '../../../../src/vault/layout/layout.ts';
-import { resolveTrustedKeys } from '../../../../src/vault/logs/trust.ts';
-import { planRetention } from '../../../../src/vault/retention/retain.ts';
-import { verifyStoredSets } from '../../../../src/vault/sets/status.ts';
-import { MemoryVault } from '../../../fakes/memory-vault.ts';
-import { forgeDocument, parseStoredJson } from '../../../support/forge.ts';
-import { generateKeys, runToyBackup, toyProtocol } from '../../../support/sets/toy-sets.ts';
-import { BACKED_UP_AT, SET_NODE, useStatusFolder } from '../../../support/status-folder.ts';
+import { toCanonicalBytes } from '#core/canonical.ts';
+import { assertNewestSignerKnown } from '#features/restore/shared/unknown-signer.ts';
+import { MemoryVault } from '#test/fakes/memory-vault.ts';
+import { forgeDocument, parseStoredJson } from '#test/support/forge.ts';
+import { generateKeys, runToyBackup, toyProtocol } from '#test/support/sets/toy-sets.ts';
+import { BACKED_UP_AT, SET_NODE, useStatusFolder } from '#test/support/status-folder.ts';
+import { copyMissingVaultObjects } from '#vault/copies/copy-vault.ts';
+import { getManifestKey } from '#vault/layout/layout.ts';
+import { resolveTrustedKeys } from '#vault/logs/trust.ts';
+import { planRetention } from '#vault/retention/retain.ts';
+import { verifyStoredSets } from '#vault/sets/status.ts';
 
 const folder = useStatusFolder();
 const { keys } = folder;

@@ -1,19 +1,19 @@
 import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
-import { toCanonicalBytes } from '../../../../src/core/canonical.ts';
-import { NetworkName } from '../../../../src/core/names.ts';
-import type { CaptureOrder } from '../../../../src/core/ports.ts';
-import { Captured } from '../../../../src/core/sets/receipts.ts';
-import { buildSnapshotTags, SNAPSHOT_CONTENT, SnapshotReference } from '../../../../src/core/snapshots/snapshots.ts';
-import { sha256 } from '../../../../src/io/crypto/digest.ts';
-import { createFolderVault } from '../../../../src/local/folder/folder-vault.ts';
-import { updateMember } from '../../../../src/vault/members/members.ts';
-import { startChainCli } from '../../../support/chain/cli.ts';
-import { runCli } from '../../../support/cli/cli.ts';
-import { startAwsFixture } from '../../../support/cli/on-aws.ts';
-import { readTestTime } from '../../../support/clock.ts';
-import { buildToyRun, createToySteps } from '../../../support/sets/toy-sets.ts';
+import { toCanonicalBytes } from '#core/canonical.ts';
+import { NetworkName } from '#core/names.ts';
+import type { CaptureOrder } from '#core/ports.ts';
+import { Captured } from '#core/sets/receipts.ts';
+import { buildSnapshotTags, SNAPSHOT_CONTENT, SnapshotReference } from '#core/snapshots/snapshots.ts';
+import { sha256 } from '#io/crypto/digest.ts';
+import { createFolderVault } from '#local/folder/folder-vault.ts';
+import { startChainCli } from '#test/support/chain/cli.ts';
+import { runCli } from '#test/support/cli/cli.ts';
+import { startAwsFixture } from '#test/support/cli/on-aws.ts';
+import { readTestTime } from '#test/support/clock.ts';
+import { buildToyRun, createToySteps } from '#test/support/sets/toy-sets.ts';
+import { updateMember } from '#vault/members/members.ts';
 
 let on: Awaited<ReturnType<typeof startAwsFixture>>;
 beforeEach(async () => {

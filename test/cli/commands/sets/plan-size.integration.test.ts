@@ -1,9 +1,9 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
-import { BackupPlanJson } from '../../../../src/features/status/plan/json.ts';
-import { runCli } from '../../../support/cli/cli.ts';
-import { startAwsFixture } from '../../../support/cli/on-aws.ts';
+import { BackupPlanJson } from '#features/status/plan/json.ts';
+import { runCli } from '#test/support/cli/cli.ts';
+import { startAwsFixture } from '#test/support/cli/on-aws.ts';
 
 const EXAMPLES = resolve(import.meta.dirname, '../../../../examples/sizing');
 

@@ -2,7 +2,7 @@ import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
-import { runCli } from '../../../support/cli/cli.ts';
+import { runCli } from '#test/support/cli/cli.ts';
 
 const AWS = "aws: { account: '111111111111', region: eu-central-1 }\n";
 const NODES = 'nodes: [{ name: p-1, protocol: canton, components: { participant: { rds: a } } }]\n';

@@ -5,16 +5,16 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
 import type { Client } from 'pg';
-import { generateAgeIdentity } from '../../../../src/io/crypto/age.ts';
-import { summarizeDump } from '../../../../src/io/postgres/dumps/reader.ts';
-import type { ThrowawayPostgres } from '../../../../src/io/postgres/servers/server.ts';
-import { type EthereumNode, startFakeEthereumNode } from '../../../fakes/chain/ethereum-node.ts';
-import { buildPrivateChain, storePayload, TESSERA_SCHEMA } from '../../../support/chain/private-payloads.ts';
-import { runCli } from '../../../support/cli/cli.ts';
-import { startTestPostgres } from '../../../support/postgres/test-server.ts';
-import { describeWithPostgres } from '../../../support/postgres.ts';
-import { connectPostgres } from '../../../support/sets/demo-network.ts';
-import { generateKeys } from '../../../support/sets/toy-sets.ts';
+import { generateAgeIdentity } from '#io/crypto/age.ts';
+import { summarizeDump } from '#io/postgres/dumps/reader.ts';
+import type { ThrowawayPostgres } from '#io/postgres/servers/server.ts';
+import { type EthereumNode, startFakeEthereumNode } from '#test/fakes/chain/ethereum-node.ts';
+import { buildPrivateChain, storePayload, TESSERA_SCHEMA } from '#test/support/chain/private-payloads.ts';
+import { runCli } from '#test/support/cli/cli.ts';
+import { startTestPostgres } from '#test/support/postgres/test-server.ts';
+import { describeWithPostgres } from '#test/support/postgres.ts';
+import { connectPostgres } from '#test/support/sets/demo-network.ts';
+import { generateKeys } from '#test/support/sets/toy-sets.ts';
 
 const HIGHEST = 600;
 

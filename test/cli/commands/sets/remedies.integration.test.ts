@@ -2,12 +2,12 @@ import { writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, test } from '@jest/globals';
-import { ALARMS } from '../../../../src/core/alarms/alarms.ts';
-import { Assessment } from '../../../../src/core/checks/findings.ts';
-import { generateSigningKeyFile } from '../../../../src/local/keys/key-file-signer.ts';
-import { createTempFolder } from '../../../support/chain/geth.ts';
-import { runCli } from '../../../support/cli/cli.ts';
-import { getTimeAfterReleases, unpackRelease } from '../../../support/released.ts';
+import { ALARMS } from '#core/alarms/alarms.ts';
+import { Assessment } from '#core/checks/findings.ts';
+import { generateSigningKeyFile } from '#local/keys/key-file-signer.ts';
+import { createTempFolder } from '#test/support/chain/geth.ts';
+import { runCli } from '#test/support/cli/cli.ts';
+import { getTimeAfterReleases, unpackRelease } from '#test/support/released.ts';
 
 const CONFIG = `
 network: lab

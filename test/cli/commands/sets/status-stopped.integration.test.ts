@@ -2,7 +2,7 @@ import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, test } from '@jest/globals';
-import { runCli } from '../../../support/cli/cli.ts';
+import { runCli } from '#test/support/cli/cli.ts';
 
 test('`status` warns that a backup left a node stopped, even if no backup is overdue', async () => {
   const cwd = await mkdtemp(join(tmpdir(), 'ledgerhold-status-'));

@@ -1,8 +1,8 @@
 import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
-import { runCli } from '../../../support/cli/cli.ts';
-import { startAwsFixture } from '../../../support/cli/on-aws.ts';
+import { runCli } from '#test/support/cli/cli.ts';
+import { startAwsFixture } from '#test/support/cli/on-aws.ts';
 
 let on: Awaited<ReturnType<typeof startAwsFixture>>;
 beforeEach(async () => {

@@ -1,13 +1,13 @@
 import { hostname } from 'node:os';
 import { join } from 'node:path';
 import { describe, expect, test } from '@jest/globals';
-import { listNodeConfigRisks } from '../../../../src/features/backup/warnings.ts';
-import type { CheckContext } from '../../../../src/features/checks/check.ts';
-import { ledgerChecks } from '../../../../src/features/checks/nodes/ledgers.ts';
-import type { LoadedConfig } from '../../../../src/features/shared/config.ts';
-import type { PreparedNode } from '../../../../src/features/shared/nodes.ts';
-import { MemoryVault } from '../../../fakes/memory-vault.ts';
-import { serve } from '../../../support/loopback.ts';
+import { listNodeConfigRisks } from '#features/backup/warnings.ts';
+import type { CheckContext } from '#features/checks/check.ts';
+import { ledgerChecks } from '#features/checks/nodes/ledgers.ts';
+import type { LoadedConfig } from '#features/shared/config.ts';
+import type { PreparedNode } from '#features/shared/nodes.ts';
+import { MemoryVault } from '#test/fakes/memory-vault.ts';
+import { serve } from '#test/support/loopback.ts';
 
 const loaded = (config: object) => ({ config, path: (name: string) => name }) as unknown as LoadedConfig;
 const nodeAt = (host: string) =>

@@ -1,6 +1,6 @@
 import { expect, test } from '@jest/globals';
-import { formatProgress } from '../../../../src/cli/render/progress.ts';
-import { describeLoad } from '../../../../src/cli/render/restore/apply-progress.ts';
+import { formatProgress } from '#cli/render/progress.ts';
+import { describeLoad } from '#cli/render/restore/apply-progress.ts';
 
 test.each([
   [500e6, 0, 10, '500 MB of about 1.0 GB, 50.0 MB/s, about 10 s left, 10 of 40 indexes'],

@@ -1,9 +1,9 @@
 import { expect, test } from '@jest/globals';
-import { createAdviceRenderer } from '../../../../src/cli/render/advice.ts';
-import { formatDrillReport } from '../../../../src/cli/render/restore/drill.ts';
-import { createDrillProgress } from '../../../../src/cli/render/restore/drill-progress.ts';
-import { Instant, NetworkName, NodeName, Sha256 } from '../../../../src/core/names.ts';
-import { addComparison, toCoverageStep } from '../../../../src/core/sets/drill.ts';
+import { createAdviceRenderer } from '#cli/render/advice.ts';
+import { formatDrillReport } from '#cli/render/restore/drill.ts';
+import { createDrillProgress } from '#cli/render/restore/drill-progress.ts';
+import { Instant, NetworkName, NodeName, Sha256 } from '#core/names.ts';
+import { addComparison, toCoverageStep } from '#core/sets/drill.ts';
 
 function buildPassedResult(...names: string[]) {
   const at = Instant.parse('2026-11-21T08:00:00Z');

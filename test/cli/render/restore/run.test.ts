@@ -1,6 +1,6 @@
 import { expect, test } from '@jest/globals';
-import { createAdviceRenderer } from '../../../../src/cli/render/advice.ts';
-import { formatRecoveryPreview, formatStepEvent } from '../../../../src/cli/render/restore/run.ts';
+import { createAdviceRenderer } from '#cli/render/advice.ts';
+import { formatRecoveryPreview, formatStepEvent } from '#cli/render/restore/run.ts';
 
 test('the preview of a run prints each line of a command on its own', () => {
   const directions = [{ run: 'cd /srv/node\n./stop.sh\n', why: 'stop it' }];

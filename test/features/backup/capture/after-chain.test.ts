@@ -1,12 +1,12 @@
 import { describe, expect, test } from '@jest/globals';
-import type { CaptureOrder } from '../../../../src/core/ports.ts';
-import { parseChainCoverageNotes } from '../../../../src/core/sets/following.ts';
-import type { Captured } from '../../../../src/core/sets/receipts.ts';
-import { ChainNotSealed, withChainHeadNote } from '../../../../src/features/backup/capture/after-chain.ts';
-import { verifyChainManifestsCitedByReceipts } from '../../../../src/vault/sets/verify-set.ts';
-import { MemoryVault } from '../../../fakes/memory-vault.ts';
-import { CHAIN_NODE, createHistoryFixture } from '../../../support/chain/toy-history.ts';
-import { buildBranch, extendChain } from '../../../support/chain/toy-network.ts';
+import type { CaptureOrder } from '#core/ports.ts';
+import { parseChainCoverageNotes } from '#core/sets/following.ts';
+import type { Captured } from '#core/sets/receipts.ts';
+import { ChainNotSealed, withChainHeadNote } from '#features/backup/capture/after-chain.ts';
+import { MemoryVault } from '#test/fakes/memory-vault.ts';
+import { CHAIN_NODE, createHistoryFixture } from '#test/support/chain/toy-history.ts';
+import { buildBranch, extendChain } from '#test/support/chain/toy-network.ts';
+import { verifyChainManifestsCitedByReceipts } from '#vault/sets/verify-set.ts';
 
 const order = {} as CaptureOrder;
 const watch = { signal: new AbortController().signal, progress: () => {} };

@@ -1,12 +1,8 @@
 import { describe, expect, test } from '@jest/globals';
-import { ComponentName, Fence, Instant, NetworkName, NodeName, Sha256, Slot } from '../../../../src/core/names.ts';
-import type { CaptureOrder } from '../../../../src/core/ports.ts';
-import type { Captured } from '../../../../src/core/sets/receipts.ts';
-import {
-  type CaptureEvent,
-  createLocalCaptures,
-  type LocalCapture,
-} from '../../../../src/features/backup/capture/captures.ts';
+import { ComponentName, Fence, Instant, NetworkName, NodeName, Sha256, Slot } from '#core/names.ts';
+import type { CaptureOrder } from '#core/ports.ts';
+import type { Captured } from '#core/sets/receipts.ts';
+import { type CaptureEvent, createLocalCaptures, type LocalCapture } from '#features/backup/capture/captures.ts';
 
 const order: CaptureOrder = {
   network: NetworkName.parse('net'),

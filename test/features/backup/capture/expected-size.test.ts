@@ -1,9 +1,9 @@
 import { expect, jest, test } from '@jest/globals';
-import { ComponentName, NodeName } from '../../../../src/core/names.ts';
-import { readPreviousSize, withExpectedSize } from '../../../../src/features/backup/capture/expected-size.ts';
-import { MemoryVault } from '../../../fakes/memory-vault.ts';
-import { writeToyBackups } from '../../../support/growth/long-histories.ts';
-import { generateKeys } from '../../../support/sets/toy-sets.ts';
+import { ComponentName, NodeName } from '#core/names.ts';
+import { readPreviousSize, withExpectedSize } from '#features/backup/capture/expected-size.ts';
+import { MemoryVault } from '#test/fakes/memory-vault.ts';
+import { writeToyBackups } from '#test/support/growth/long-histories.ts';
+import { generateKeys } from '#test/support/sets/toy-sets.ts';
 
 /** The totals that are shown for a database of 500 GB after these bytes. */
 async function listTotals(readPrevious: () => Promise<number>, steps: readonly number[]) {

@@ -2,14 +2,10 @@ import { mkdtemp, readdir, readFile, rm, utimes, writeFile } from 'node:fs/promi
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
-import { CaptureFailed } from '../../../../src/core/sets/receipts.ts';
-import {
-  type HaltPorts,
-  restartAbandonedServices,
-  withServiceStopped,
-} from '../../../../src/features/backup/capture/halts.ts';
-import type { ServicePorts, StoppableService } from '../../../../src/protocols/contracts/fetched.ts';
-import { describeOnLinux } from '../../../support/platform.ts';
+import { CaptureFailed } from '#core/sets/receipts.ts';
+import { type HaltPorts, restartAbandonedServices, withServiceStopped } from '#features/backup/capture/halts.ts';
+import type { ServicePorts, StoppableService } from '#protocols/contracts/fetched.ts';
+import { describeOnLinux } from '#test/support/platform.ts';
 
 const of = { node: 'replica', component: 'state' } as Parameters<typeof withServiceStopped>[0];
 const failure = new CaptureFailed('it does not', 'Help it.');
@@ -117,9 +113,7 @@ describe('a service that is stopped for a backup', () => {
 
 describeOnLinux('a service that a killed process has left stopped', () => {
   const here = async (pid: string, boot?: string) => {
-    const [host, thisBoot, namespace] = (await import('../../../../src/local/holder.ts'))
-      .createLeaseHolderId()
-      .split('/');
+    const [host, thisBoot, namespace] = (await import('#local/holder.ts')).createLeaseHolderId().split('/');
     return [host, boot ?? thisBoot, namespace, pid, '1', 'nonce'].join('/');
   };
 

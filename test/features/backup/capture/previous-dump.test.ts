@@ -1,14 +1,14 @@
 import { randomUUID } from 'node:crypto';
 import { expect, jest, test } from '@jest/globals';
-import { ComponentName, Fence, NodeName, Slot } from '../../../../src/core/names.ts';
-import { VaultUnavailable } from '../../../../src/core/vault.ts';
-import { readDumpPlan } from '../../../../src/features/backup/capture/previous-dump.ts';
-import { createLeaseHolderId, markHolderFailed } from '../../../../src/local/holder.ts';
-import { getManifestKey } from '../../../../src/vault/layout/layout.ts';
-import { endLeaseIfHeld } from '../../../../src/vault/records/leases.ts';
-import { MemoryVault } from '../../../fakes/memory-vault.ts';
-import { forgeDocument } from '../../../support/forge.ts';
-import { buildToyRun, createToySteps, generateKeys, runToyBackup } from '../../../support/sets/toy-sets.ts';
+import { ComponentName, Fence, NodeName, Slot } from '#core/names.ts';
+import { VaultUnavailable } from '#core/vault.ts';
+import { readDumpPlan } from '#features/backup/capture/previous-dump.ts';
+import { createLeaseHolderId, markHolderFailed } from '#local/holder.ts';
+import { MemoryVault } from '#test/fakes/memory-vault.ts';
+import { forgeDocument } from '#test/support/forge.ts';
+import { buildToyRun, createToySteps, generateKeys, runToyBackup } from '#test/support/sets/toy-sets.ts';
+import { getManifestKey } from '#vault/layout/layout.ts';
+import { endLeaseIfHeld } from '#vault/records/leases.ts';
 
 const NODE = NodeName.parse('toy-1');
 const SEALED_SLOT = '2026-11-01T00:00:00Z';

@@ -2,9 +2,9 @@ import { mkdir, mkdtemp, readdir, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
-import type { PendingSnapshot } from '../../../../src/core/sets/volumes.ts';
-import { snapshotKubernetesVolumes } from '../../../../src/features/backup/capture/volumes.ts';
-import type { ClaimedVolume } from '../../../../src/protocols/schema/volumes.ts';
+import type { PendingSnapshot } from '#core/sets/volumes.ts';
+import { snapshotKubernetesVolumes } from '#features/backup/capture/volumes.ts';
+import type { ClaimedVolume } from '#protocols/schema/volumes.ts';
 
 let folder = '';
 beforeEach(async () => {

@@ -1,18 +1,14 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { describe, expect, test } from '@jest/globals';
-import { CaptureFailed } from '../../../../src/core/sets/receipts.ts';
-import {
-  type CaptureControl,
-  createLocalCaptures,
-  type LocalCapture,
-} from '../../../../src/features/backup/capture/captures.ts';
-import { createBackupRuntime } from '../../../../src/features/backup/runtime/backup.ts';
-import type { Protocol } from '../../../../src/protocols/protocol.ts';
-import { listManifestSeqs } from '../../../../src/vault/logs/manifests.ts';
-import { readLatestLease } from '../../../../src/vault/records/leases.ts';
-import { MemoryVault } from '../../../fakes/memory-vault.ts';
-import { buildToyRun, createToyCaptures, generateKeys, healthy, toyProtocol } from '../../../support/sets/toy-sets.ts';
-import { loadBuiltWorkflow } from '../../../support/workflows.ts';
+import { CaptureFailed } from '#core/sets/receipts.ts';
+import { type CaptureControl, createLocalCaptures, type LocalCapture } from '#features/backup/capture/captures.ts';
+import { createBackupRuntime } from '#features/backup/runtime/backup.ts';
+import type { Protocol } from '#protocols/protocol.ts';
+import { MemoryVault } from '#test/fakes/memory-vault.ts';
+import { buildToyRun, createToyCaptures, generateKeys, healthy, toyProtocol } from '#test/support/sets/toy-sets.ts';
+import { loadBuiltWorkflow } from '#test/support/workflows.ts';
+import { listManifestSeqs } from '#vault/logs/manifests.ts';
+import { readLatestLease } from '#vault/records/leases.ts';
 
 const keys = generateKeys();
 const now = () => new Date('2026-11-01T00:00:00Z');

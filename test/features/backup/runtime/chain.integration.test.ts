@@ -1,12 +1,12 @@
 import { describe, expect, jest, test } from '@jest/globals';
 import * as fc from 'fast-check';
-import { KmsUnavailable } from '../../../../src/core/aws/kms.ts';
-import { readAgreement, readHistory } from '../../../../src/vault/chain/history.ts';
-import { verifyHistory } from '../../../../src/vault/chain/verify-history.ts';
-import { resolveTrustedKeys } from '../../../../src/vault/logs/trust.ts';
-import { buildToyChain } from '../../../support/chain/toy-chain.ts';
-import { CHAIN_NODE, createHistoryFixture, type HistoryFixture } from '../../../support/chain/toy-history.ts';
-import { buildBranch, extendChain } from '../../../support/chain/toy-network.ts';
+import { KmsUnavailable } from '#core/aws/kms.ts';
+import { buildToyChain } from '#test/support/chain/toy-chain.ts';
+import { CHAIN_NODE, createHistoryFixture, type HistoryFixture } from '#test/support/chain/toy-history.ts';
+import { buildBranch, extendChain } from '#test/support/chain/toy-network.ts';
+import { readAgreement, readHistory } from '#vault/chain/history.ts';
+import { verifyHistory } from '#vault/chain/verify-history.ts';
+import { resolveTrustedKeys } from '#vault/logs/trust.ts';
 
 /** Every law of a history: from genesis, no gap, no overlap, linked, and each file holds exactly those blocks. */
 async function expectSound({ vault, node, records }: HistoryFixture): Promise<void> {

@@ -1,10 +1,10 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { describe, expect, test } from '@jest/globals';
 import * as z from 'zod';
-import { LedgerholdError } from '../../../../src/core/errors.ts';
-import { defineStep } from '../../../../src/core/step.ts';
-import type { LocalStep } from '../../../../src/features/backup/runtime/local-step.ts';
-import { createLocalWorkflowRuntime, defineLocalStep } from '../../../../src/features/backup/runtime/runtime.ts';
+import { LedgerholdError } from '#core/errors.ts';
+import { defineStep } from '#core/step.ts';
+import type { LocalStep } from '#features/backup/runtime/local-step.ts';
+import { createLocalWorkflowRuntime, defineLocalStep } from '#features/backup/runtime/runtime.ts';
 
 class Busy extends LedgerholdError {
   override readonly name = 'Busy';

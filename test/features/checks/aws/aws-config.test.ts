@@ -1,6 +1,6 @@
 import { expect, test } from '@jest/globals';
-import { parseConfig } from '../../../../src/config/parse.ts';
-import { awsConfigCheck } from '../../../../src/features/checks/aws/aws-config.ts';
+import { parseConfig } from '#config/parse.ts';
+import { awsConfigCheck } from '#features/checks/aws/aws-config.ts';
 
 const aws = { account: '111111111111', region: 'eu-central-1' };
 const KEY = 'arn:aws:kms:eu-central-1:111111111111:key/a';

@@ -1,9 +1,9 @@
 import { describe, expect, test } from '@jest/globals';
-import { parseConfigForCdkDeploy } from '../../../../src/config/for-deployment.ts';
-import { awsConfigCheck } from '../../../../src/features/checks/aws/aws-config.ts';
-import { lambdaConcurrencyCheck } from '../../../../src/features/checks/aws/lambda-concurrency.ts';
-import { catchAccessDeniedAsWarning } from '../../../../src/features/doctor/deploy/check.ts';
-import { serve } from '../../../support/loopback.ts';
+import { parseConfigForCdkDeploy } from '#config/for-deployment.ts';
+import { awsConfigCheck } from '#features/checks/aws/aws-config.ts';
+import { lambdaConcurrencyCheck } from '#features/checks/aws/lambda-concurrency.ts';
+import { catchAccessDeniedAsWarning } from '#features/doctor/deploy/check.ts';
+import { serve } from '#test/support/loopback.ts';
 
 const aws = { account: '111111111111', region: 'eu-central-1' };
 const buildConfig = (nodes: readonly object[]) =>

@@ -1,12 +1,12 @@
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
-import { fetchBucketProtectionSettings, inspectLifecycle } from '../../../../src/aws/s3/bucket-state.ts';
-import { createS3Client } from '../../../../src/aws/s3/client.ts';
-import { parseConfig } from '../../../../src/config/parse.ts';
-import { catchErrorAsFinding } from '../../../../src/core/checks/results.ts';
-import { createBucketCheck } from '../../../../src/features/checks/aws/bucket.ts';
-import type { CheckContext } from '../../../../src/features/checks/check.ts';
-import { DEPLOY_CHECKS } from '../../../../src/features/doctor/deploy/registry.ts';
-import { type FaultyS3, startFaultyS3 } from '../../../fakes/aws/faulty-s3.ts';
+import { fetchBucketProtectionSettings, inspectLifecycle } from '#aws/s3/bucket-state.ts';
+import { createS3Client } from '#aws/s3/client.ts';
+import { parseConfig } from '#config/parse.ts';
+import { catchErrorAsFinding } from '#core/checks/results.ts';
+import { createBucketCheck } from '#features/checks/aws/bucket.ts';
+import type { CheckContext } from '#features/checks/check.ts';
+import { DEPLOY_CHECKS } from '#features/doctor/deploy/registry.ts';
+import { type FaultyS3, startFaultyS3 } from '#test/fakes/aws/faulty-s3.ts';
 
 const OURS = '111111111111';
 const NODE = 'nodes: [{ name: p-1, protocol: canton, components: { participant: { rds: a }, mediator: { rds: b } } }]';

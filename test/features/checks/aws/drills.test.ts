@@ -1,8 +1,8 @@
 import { expect, test } from '@jest/globals';
-import { parseConfig } from '../../../../src/config/parse.ts';
-import { PLAIN_SETUP, renderRemedy } from '../../../../src/core/checks/remedy.ts';
-import { drillsCheck } from '../../../../src/features/checks/aws/drills.ts';
-import type { CheckContext } from '../../../../src/features/checks/check.ts';
+import { parseConfig } from '#config/parse.ts';
+import { PLAIN_SETUP, renderRemedy } from '#core/checks/remedy.ts';
+import { drillsCheck } from '#features/checks/aws/drills.ts';
+import type { CheckContext } from '#features/checks/check.ts';
 
 const found = async (drills: string) => {
   const config = parseConfig(

@@ -1,10 +1,10 @@
 import { beforeEach, expect, test } from '@jest/globals';
-import { requireUsableSource } from '../../../../src/aws/snapshots/source.ts';
-import { parseConfig } from '../../../../src/config/parse.ts';
-import { createRdsSnapshotReadinessCheck } from '../../../../src/features/checks/aws/rds.ts';
-import type { CheckContext } from '../../../../src/features/checks/check.ts';
-import { createFakeRds, type FakeRds } from '../../../fakes/snapshots/rds.ts';
-import { holdStatus } from '../../../fakes/snapshots/state.ts';
+import { requireUsableSource } from '#aws/snapshots/source.ts';
+import { parseConfig } from '#config/parse.ts';
+import { createRdsSnapshotReadinessCheck } from '#features/checks/aws/rds.ts';
+import type { CheckContext } from '#features/checks/check.ts';
+import { createFakeRds, type FakeRds } from '#test/fakes/snapshots/rds.ts';
+import { holdStatus } from '#test/fakes/snapshots/state.ts';
 
 const text = `
 network: acme

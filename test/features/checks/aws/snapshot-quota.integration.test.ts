@@ -1,9 +1,9 @@
 import { expect, test } from '@jest/globals';
-import { fetchSnapshotQuotas } from '../../../../src/aws/snapshots/quotas.ts';
-import { parseConfig } from '../../../../src/config/parse.ts';
-import { createSnapshotQuotaCheck } from '../../../../src/features/checks/aws/snapshot-quota.ts';
-import type { CheckContext } from '../../../../src/features/checks/check.ts';
-import { createFakeRds } from '../../../fakes/snapshots/rds.ts';
+import { fetchSnapshotQuotas } from '#aws/snapshots/quotas.ts';
+import { parseConfig } from '#config/parse.ts';
+import { createSnapshotQuotaCheck } from '#features/checks/aws/snapshot-quota.ts';
+import type { CheckContext } from '#features/checks/check.ts';
+import { createFakeRds } from '#test/fakes/snapshots/rds.ts';
 
 const config = (components: string, more = '') =>
   parseConfig(

@@ -1,7 +1,7 @@
 import { expect, test } from '@jest/globals';
-import { parseConfigForCdkDeploy } from '../../../../src/config/for-deployment.ts';
-import { vpcCheck } from '../../../../src/features/checks/aws/vpc.ts';
-import { FAKE_VPC, type FakeVpc, serveFakeVpc } from '../../../fakes/aws/vpc.ts';
+import { parseConfigForCdkDeploy } from '#config/for-deployment.ts';
+import { vpcCheck } from '#features/checks/aws/vpc.ts';
+import { FAKE_VPC, type FakeVpc, serveFakeVpc } from '#test/fakes/aws/vpc.ts';
 
 const aws = { account: '111111111111', region: 'eu-central-1' };
 const inRds = { name: 'one', protocol: 'canton', components: { participant: { rds: 'one' } } };

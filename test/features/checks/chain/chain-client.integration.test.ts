@@ -1,10 +1,10 @@
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, test } from '@jest/globals';
-import { checkChainClient } from '../../../../src/features/checks/chain/chain-client.ts';
-import { listStorageHazards } from '../../../../src/protocols/ethereum/restore/storage-hazards.ts';
-import { EthereumNode } from '../../../../src/protocols/schema/chain-node.ts';
-import { createTempFolder } from '../../../support/chain/geth.ts';
+import { checkChainClient } from '#features/checks/chain/chain-client.ts';
+import { listStorageHazards } from '#protocols/ethereum/restore/storage-hazards.ts';
+import { EthereumNode } from '#protocols/schema/chain-node.ts';
+import { createTempFolder } from '#test/support/chain/geth.ts';
 
 async function check(client: string, version: string, config: object) {
   await using folder = await createTempFolder();

@@ -1,8 +1,8 @@
 import { expect, test } from '@jest/globals';
-import { checkGenesis } from '../../../../src/features/checks/chain/genesis.ts';
-import type { CheckContext } from '../../../../src/features/checks/check.ts';
-import { EthereumNode } from '../../../../src/protocols/schema/chain-node.ts';
-import { CHAIN_NODE, createHistoryFixture } from '../../../support/chain/toy-history.ts';
+import { checkGenesis } from '#features/checks/chain/genesis.ts';
+import type { CheckContext } from '#features/checks/check.ts';
+import { EthereumNode } from '#protocols/schema/chain-node.ts';
+import { CHAIN_NODE, createHistoryFixture } from '#test/support/chain/toy-history.ts';
 
 const monitor = { rpc: 'http://127.0.0.1:1' };
 const validators = [{ name: 'bank-a', ...monitor }];

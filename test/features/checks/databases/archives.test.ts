@@ -1,9 +1,5 @@
 import { describe, expect, test } from '@jest/globals';
-import {
-  evaluateArchive,
-  explainIfPgBackRestTooOld,
-  findArchiverStall,
-} from '../../../../src/features/checks/databases/archives.ts';
+import { evaluateArchive, explainIfPgBackRestTooOld, findArchiverStall } from '#features/checks/databases/archives.ts';
 
 const NOW = 1_798_070_963_000;
 const FILE = '0000000200000000000000';

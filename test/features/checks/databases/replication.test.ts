@@ -1,10 +1,10 @@
 import { expect, test } from '@jest/globals';
-import { parseConfig } from '../../../../src/config/parse.ts';
-import type { RdsReplicationInfo } from '../../../../src/core/replication/rds-replication.ts';
-import { SourceUnusable } from '../../../../src/core/snapshots/rds.ts';
-import type { CheckContext } from '../../../../src/features/checks/check.ts';
-import { createReplicationCheck } from '../../../../src/features/checks/databases/replication.ts';
-import { canton } from '../../../../src/protocols/canton/canton.ts';
+import { parseConfig } from '#config/parse.ts';
+import type { RdsReplicationInfo } from '#core/replication/rds-replication.ts';
+import { SourceUnusable } from '#core/snapshots/rds.ts';
+import type { CheckContext } from '#features/checks/check.ts';
+import { createReplicationCheck } from '#features/checks/databases/replication.ts';
+import { canton } from '#protocols/canton/canton.ts';
 
 const text = `
 network: acme

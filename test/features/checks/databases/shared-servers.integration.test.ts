@@ -1,13 +1,13 @@
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
-import { PARTICIPANT_SCHEMA } from '../../../../src/cli/demo/network/schema.ts';
-import { parseConfig } from '../../../../src/config/parse.ts';
-import { checkSharedServers } from '../../../../src/features/checks/databases/shared-servers.ts';
-import { requireNamedOrOnlyNode } from '../../../../src/features/shared/config.ts';
-import { prepareSetNode } from '../../../../src/features/shared/nodes.ts';
-import { startThrowawayPostgres, type ThrowawayPostgres } from '../../../../src/io/postgres/servers/server.ts';
-import { describeWithPostgres } from '../../../support/postgres.ts';
-import { mockSource } from '../../../support/restore/replace-exports.ts';
-import { connectPostgres } from '../../../support/sets/demo-network.ts';
+import { PARTICIPANT_SCHEMA } from '#cli/demo/network/schema.ts';
+import { parseConfig } from '#config/parse.ts';
+import { checkSharedServers } from '#features/checks/databases/shared-servers.ts';
+import { requireNamedOrOnlyNode } from '#features/shared/config.ts';
+import { prepareSetNode } from '#features/shared/nodes.ts';
+import { startThrowawayPostgres, type ThrowawayPostgres } from '#io/postgres/servers/server.ts';
+import { describeWithPostgres } from '#test/support/postgres.ts';
+import { mockSource } from '#test/support/restore/replace-exports.ts';
+import { connectPostgres } from '#test/support/sets/demo-network.ts';
 
 let server: ThrowawayPostgres;
 const find = async () => ({ status: 'available', endpoint: { host: '127.0.0.1', port: server.port } });

@@ -1,6 +1,6 @@
 import { expect, test } from '@jest/globals';
-import type { CheckContext } from '../../../../src/features/checks/check.ts';
-import { machineCheck } from '../../../../src/features/checks/machine/machine.ts';
+import type { CheckContext } from '#features/checks/check.ts';
+import { machineCheck } from '#features/checks/machine/machine.ts';
 
 test('doctor reports a risk once, listing all affected nodes', async () => {
   const nodeNamed = (name: string, host: string) => ({

@@ -1,7 +1,7 @@
 import { expect, test } from '@jest/globals';
-import { openLiveNodes } from '../../../../src/features/checks/nodes/live-nodes.ts';
-import { serveTcp } from '../../../support/loopback.ts';
-import { BACKED_UP_AT, SET_NODE, useStatusFolder } from '../../../support/status-folder.ts';
+import { openLiveNodes } from '#features/checks/nodes/live-nodes.ts';
+import { serveTcp } from '#test/support/loopback.ts';
+import { BACKED_UP_AT, SET_NODE, useStatusFolder } from '#test/support/status-folder.ts';
 
 const folder = useStatusFolder();
 

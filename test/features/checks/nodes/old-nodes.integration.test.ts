@@ -1,12 +1,12 @@
 import { mkdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, test } from '@jest/globals';
-import { toErrorFinding } from '../../../../src/core/checks/results.ts';
-import { checkOpenRecovery } from '../../../../src/features/checks/nodes/old-nodes.ts';
-import { findConfigStateFolders } from '../../../../src/features/shared/state.ts';
-import { MemoryVault } from '../../../fakes/memory-vault.ts';
-import { createTempFolder } from '../../../support/chain/geth.ts';
-import { loadTestContext } from '../../../support/context.ts';
+import { toErrorFinding } from '#core/checks/results.ts';
+import { checkOpenRecovery } from '#features/checks/nodes/old-nodes.ts';
+import { findConfigStateFolders } from '#features/shared/state.ts';
+import { MemoryVault } from '#test/fakes/memory-vault.ts';
+import { createTempFolder } from '#test/support/chain/geth.ts';
+import { loadTestContext } from '#test/support/context.ts';
 
 const CONFIG = `network: acme
 vault: { folder: ./vault }

@@ -4,12 +4,12 @@ import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, test } from '@jest/globals';
-import type { CheckContext } from '../../../../src/features/checks/check.ts';
-import { replicasCheck } from '../../../../src/features/checks/nodes/replicas.ts';
-import { connectReplica } from '../../../../src/features/lightning/connect.ts';
-import { computePublicKeyPin, generatePrivateKey } from '../../../../src/features/lightning/identity.ts';
-import { writeSettings } from '../../../../src/features/lightning/plugin/settings.ts';
-import { startReplica } from '../../../fakes/lightning/replica.ts';
+import type { CheckContext } from '#features/checks/check.ts';
+import { replicasCheck } from '#features/checks/nodes/replicas.ts';
+import { connectReplica } from '#features/lightning/connect.ts';
+import { computePublicKeyPin, generatePrivateKey } from '#features/lightning/identity.ts';
+import { writeSettings } from '#features/lightning/plugin/settings.ts';
+import { startReplica } from '#test/fakes/lightning/replica.ts';
 
 test('doctor fails if the replica of a Lightning node does not answer, or the node runs and is not connected to it', async () => {
   const folder = await mkdtemp(join(tmpdir(), 'ledgerhold-replica-check-'));

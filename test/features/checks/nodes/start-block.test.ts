@@ -1,6 +1,6 @@
 import { expect, test } from '@jest/globals';
-import { toInstant } from '../../../../src/core/names.ts';
-import { hasLiftedBlocks } from '../../../../src/features/checks/nodes/start-block.ts';
+import { toInstant } from '#core/names.ts';
+import { hasLiftedBlocks } from '#features/checks/nodes/start-block.ts';
 
 test.each([
   ['finished', 'ran', true],

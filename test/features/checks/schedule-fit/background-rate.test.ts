@@ -1,9 +1,9 @@
 import { expect, test } from '@jest/globals';
-import { PLAIN_SETUP, renderRemedy } from '../../../../src/core/checks/remedy.ts';
-import { estimateDailyReads } from '../../../../src/core/read-back/background-load.ts';
-import type { ReadLoad } from '../../../../src/core/read-back/forecast.ts';
-import type { TrackedBackup } from '../../../../src/core/read-back/register.ts';
-import { judgeRate } from '../../../../src/features/checks/schedule-fit/background-rate.ts';
+import { PLAIN_SETUP, renderRemedy } from '#core/checks/remedy.ts';
+import { estimateDailyReads } from '#core/read-back/background-load.ts';
+import type { ReadLoad } from '#core/read-back/forecast.ts';
+import type { TrackedBackup } from '#core/read-back/register.ts';
+import { judgeRate } from '#features/checks/schedule-fit/background-rate.ts';
 
 const GB = 1e9;
 const IDLE = { name: 'bank', everySeconds: 4 * 3600, copyBytes: 0, readBackBytesPerDay: 0, deliveryBytesPerDay: 0 };

@@ -1,12 +1,12 @@
 import { join } from 'node:path';
 import { expect, test } from '@jest/globals';
-import { Assessment } from '../../../../src/core/checks/findings.ts';
-import { listProblems } from '../../../../src/core/checks/problems.ts';
-import { NetworkName, toInstant } from '../../../../src/core/names.ts';
-import { createFolderVault } from '../../../../src/local/folder/folder-vault.ts';
-import { updateMember } from '../../../../src/vault/members/members.ts';
-import { startChainCli } from '../../../support/chain/cli.ts';
-import { readTestTime } from '../../../support/clock.ts';
+import { Assessment } from '#core/checks/findings.ts';
+import { listProblems } from '#core/checks/problems.ts';
+import { NetworkName, toInstant } from '#core/names.ts';
+import { createFolderVault } from '#local/folder/folder-vault.ts';
+import { startChainCli } from '#test/support/chain/cli.ts';
+import { readTestTime } from '#test/support/clock.ts';
+import { updateMember } from '#vault/members/members.ts';
 
 test('`status` has no warning about a member that lets the operator read its bucket', async () => {
   await using fixture = await startChainCli(8);

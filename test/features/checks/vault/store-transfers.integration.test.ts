@@ -1,9 +1,9 @@
 import { readdir, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
-import { type FaultyS3, startFaultyS3 } from '../../../fakes/aws/faulty-s3.ts';
-import { buildS3Error, type S3Request, type S3Response } from '../../../fakes/aws/s3-memory.ts';
-import { type ChainCli, startChainCli } from '../../../support/chain/cli.ts';
+import { type FaultyS3, startFaultyS3 } from '#test/fakes/aws/faulty-s3.ts';
+import { buildS3Error, type S3Request, type S3Response } from '#test/fakes/aws/s3-memory.ts';
+import { type ChainCli, startChainCli } from '#test/support/chain/cli.ts';
 
 const MIB = 2 ** 20;
 

@@ -1,14 +1,10 @@
 import { expect, test } from '@jest/globals';
 import { App } from 'aws-cdk-lib';
 import { Template } from 'aws-cdk-lib/assertions';
-import { createBackupStacks } from '../../../../lib/stacks/backup-stacks.ts';
-import { UNBUNDLED } from '../../../../lib/steps/step-lambda.ts';
-import { parseConfigForCdkDeploy } from '../../../../src/config/for-deployment.ts';
-import {
-  getFixedDashboardName,
-  listFixedRoleNames,
-  listNewSecretNames,
-} from '../../../../src/features/doctor/deploy/names.ts';
+import { parseConfigForCdkDeploy } from '#config/for-deployment.ts';
+import { getFixedDashboardName, listFixedRoleNames, listNewSecretNames } from '#features/doctor/deploy/names.ts';
+import { createBackupStacks } from '#lib/stacks/backup-stacks.ts';
+import { UNBUNDLED } from '#lib/steps/step-lambda.ts';
 
 const SECRET = "{ secretsManager: 'arn:aws:secretsmanager:eu-central-1:111111111111:secret:x-AbCdEf' }";
 const CONFIG = `

@@ -6,12 +6,12 @@ import {
   S3Client,
 } from '@aws-sdk/client-s3';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
-import { fetchLockModes } from '../../../../src/aws/account/account-before-deploy.ts';
-import { parseConfigForCdkDeploy } from '../../../../src/config/for-deployment.ts';
-import type { DeployContext } from '../../../../src/features/doctor/deploy/check.ts';
-import { createRetainedObjectLockCheck } from '../../../../src/features/doctor/deploy/lock.ts';
-import { describeWithEmulator } from '../../../support/emulators/emulator.ts';
-import { ACCOUNT, type Ministack, REGION, startMinistack } from '../../../support/emulators/ministack.ts';
+import { fetchLockModes } from '#aws/account/account-before-deploy.ts';
+import { parseConfigForCdkDeploy } from '#config/for-deployment.ts';
+import type { DeployContext } from '#features/doctor/deploy/check.ts';
+import { createRetainedObjectLockCheck } from '#features/doctor/deploy/lock.ts';
+import { describeWithEmulator } from '#test/support/emulators/emulator.ts';
+import { ACCOUNT, type Ministack, REGION, startMinistack } from '#test/support/emulators/ministack.ts';
 
 const KEY = `arn:aws:kms:${REGION}:${ACCOUNT}:key/00000000-0000-4000-8000-000000000001`;
 

@@ -4,14 +4,14 @@ import { CreateAliasCommand, CreateKeyCommand, KMSClient } from '@aws-sdk/client
 import { CreateSecretCommand, DeleteSecretCommand, SecretsManagerClient } from '@aws-sdk/client-secrets-manager';
 import { CreateStateMachineCommand, DeleteStateMachineCommand, SFNClient } from '@aws-sdk/client-sfn';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
-import { createResourceExistenceChecks } from '../../../../src/aws/account/account-before-deploy.ts';
-import { createDashboardExistsCheck } from '../../../../src/aws/account/dashboards.ts';
-import { parseConfigForCdkDeploy } from '../../../../src/config/for-deployment.ts';
-import type { CheckFinding } from '../../../../src/core/checks/results.ts';
-import { catchAccessDeniedAsWarning, type DeployContext } from '../../../../src/features/doctor/deploy/check.ts';
-import { createNameAvailabilityCheck } from '../../../../src/features/doctor/deploy/names.ts';
-import { describeWithEmulator } from '../../../support/emulators/emulator.ts';
-import { type Ministack, startMinistack } from '../../../support/emulators/ministack.ts';
+import { createResourceExistenceChecks } from '#aws/account/account-before-deploy.ts';
+import { createDashboardExistsCheck } from '#aws/account/dashboards.ts';
+import { parseConfigForCdkDeploy } from '#config/for-deployment.ts';
+import type { CheckFinding } from '#core/checks/results.ts';
+import { catchAccessDeniedAsWarning, type DeployContext } from '#features/doctor/deploy/check.ts';
+import { createNameAvailabilityCheck } from '#features/doctor/deploy/names.ts';
+import { describeWithEmulator } from '#test/support/emulators/emulator.ts';
+import { type Ministack, startMinistack } from '#test/support/emulators/ministack.ts';
 
 const CONFIG = `
 network: acme

@@ -1,15 +1,15 @@
 import { expect, test } from '@jest/globals';
-import { RetainedUnusable } from '../../../../src/aws/account/retained.ts';
-import { parseConfigForCdkDeploy } from '../../../../src/config/for-deployment.ts';
-import { PLAIN_SETUP, renderRemedy } from '../../../../src/core/checks/remedy.ts';
-import { NetworkName } from '../../../../src/core/names.ts';
-import { VaultUnavailable } from '../../../../src/core/vault.ts';
-import type { DeployContext } from '../../../../src/features/doctor/deploy/check.ts';
-import { catchAccessDeniedAsWarning } from '../../../../src/features/doctor/deploy/check.ts';
-import { createRetainedResourcesCheck } from '../../../../src/features/doctor/deploy/retained.ts';
-import { initOrAssertVaultNetwork } from '../../../../src/vault/logs/format.ts';
-import { updateMember } from '../../../../src/vault/members/members.ts';
-import { MemoryVault } from '../../../fakes/memory-vault.ts';
+import { RetainedUnusable } from '#aws/account/retained.ts';
+import { parseConfigForCdkDeploy } from '#config/for-deployment.ts';
+import { PLAIN_SETUP, renderRemedy } from '#core/checks/remedy.ts';
+import { NetworkName } from '#core/names.ts';
+import { VaultUnavailable } from '#core/vault.ts';
+import type { DeployContext } from '#features/doctor/deploy/check.ts';
+import { catchAccessDeniedAsWarning } from '#features/doctor/deploy/check.ts';
+import { createRetainedResourcesCheck } from '#features/doctor/deploy/retained.ts';
+import { MemoryVault } from '#test/fakes/memory-vault.ts';
+import { initOrAssertVaultNetwork } from '#vault/logs/format.ts';
+import { updateMember } from '#vault/members/members.ts';
 
 const KEY = 'arn:aws:kms:eu-central-1:111111111111:key/00000000-0000-4000-8000-000000000001';
 const SECRET = 'arn:aws:secretsmanager:eu-central-1:111111111111:secret:ledgerhold/acme/p-1/identities-AbCdEf';

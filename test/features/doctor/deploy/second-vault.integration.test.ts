@@ -1,10 +1,10 @@
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
-import { fetchBucketProtectionSettings } from '../../../../src/aws/s3/bucket-state.ts';
-import { createS3Client } from '../../../../src/aws/s3/client.ts';
-import { parseConfigForCdkDeploy } from '../../../../src/config/for-deployment.ts';
-import { catchAccessDeniedAsWarning, type DeployContext } from '../../../../src/features/doctor/deploy/check.ts';
-import { createSecondBucketNameCheck } from '../../../../src/features/doctor/deploy/second-vault.ts';
-import { type FaultyS3, startFaultyS3 } from '../../../fakes/aws/faulty-s3.ts';
+import { fetchBucketProtectionSettings } from '#aws/s3/bucket-state.ts';
+import { createS3Client } from '#aws/s3/client.ts';
+import { parseConfigForCdkDeploy } from '#config/for-deployment.ts';
+import { catchAccessDeniedAsWarning, type DeployContext } from '#features/doctor/deploy/check.ts';
+import { createSecondBucketNameCheck } from '#features/doctor/deploy/second-vault.ts';
+import { type FaultyS3, startFaultyS3 } from '#test/fakes/aws/faulty-s3.ts';
 
 const NODE = 'nodes: [{ name: p-1, protocol: canton, components: { participant: { rds: a }, mediator: { rds: b } } }]';
 const AWS = "aws: { account: '111111111111', region: eu-central-1 }";

@@ -1,9 +1,9 @@
 import { expect, test } from '@jest/globals';
-import { parseConfigForCdkDeploy } from '../../../../src/config/for-deployment.ts';
-import { SecretsUnavailable } from '../../../../src/core/sets/identities-secret.ts';
-import type { DeployContext } from '../../../../src/features/doctor/deploy/check.ts';
-import type { AccountNames } from '../../../../src/features/doctor/deploy/names.ts';
-import { createReferencedSecretsExistCheck } from '../../../../src/features/doctor/deploy/secrets.ts';
+import { parseConfigForCdkDeploy } from '#config/for-deployment.ts';
+import { SecretsUnavailable } from '#core/sets/identities-secret.ts';
+import type { DeployContext } from '#features/doctor/deploy/check.ts';
+import type { AccountNames } from '#features/doctor/deploy/names.ts';
+import { createReferencedSecretsExistCheck } from '#features/doctor/deploy/secrets.ts';
 
 const arn = (name: string, { region = 'eu-central-1', account = '1' } = {}) =>
   `arn:aws:secretsmanager:${region}:${account.repeat(12)}:secret:${name}-AbCdEf`;

@@ -2,11 +2,11 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 import { afterEach, expect, jest, test } from '@jest/globals';
-import { compactLogsIntoSnapshot } from '../../../../src/features/lightning/log/compact.ts';
-import { getLogPath, listLogFiles } from '../../../../src/features/lightning/log/files.ts';
-import { WriteJournal } from '../../../../src/features/lightning/log/journal.ts';
-import { rebuildDatabase } from '../../../../src/features/lightning/log/rebuild.ts';
-import type { Write } from '../../../../src/features/lightning/ports.ts';
+import { compactLogsIntoSnapshot } from '#features/lightning/log/compact.ts';
+import { getLogPath, listLogFiles } from '#features/lightning/log/files.ts';
+import { WriteJournal } from '#features/lightning/log/journal.ts';
+import { rebuildDatabase } from '#features/lightning/log/rebuild.ts';
+import type { Write } from '#features/lightning/ports.ts';
 import { add, LogFixture } from './fixture.ts';
 import { addsChannel, FIRST, toyWrites } from './toy-writes.ts';
 

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
-import { findDifferentTable } from '../../../../src/features/lightning/log/compare.ts';
+import { findDifferentTable } from '#features/lightning/log/compare.ts';
 
 const BOTH = `
   CREATE TABLE peers (id INTEGER PRIMARY KEY, node BLOB, seen BIGINT);

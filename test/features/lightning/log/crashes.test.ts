@@ -2,15 +2,15 @@ import { closeSync, cpSync, openSync, readFileSync, rmSync, statSync, truncateSy
 import { join } from 'node:path';
 import { expect, test } from '@jest/globals';
 import * as fc from 'fast-check';
-import { decodeConsecutiveBatches } from '../../../../src/features/lightning/log/batch.ts';
-import { dropReplacedWrites } from '../../../../src/features/lightning/log/current.ts';
-import { getLogPath, listLogFiles } from '../../../../src/features/lightning/log/files.ts';
-import { WriteJournal } from '../../../../src/features/lightning/log/journal.ts';
-import { WriteLog } from '../../../../src/features/lightning/log/log.ts';
-import { readRecordsUntilIncomplete } from '../../../../src/features/lightning/log/read.ts';
-import { getPackedStatements, type LogRecord, RECORD } from '../../../../src/features/lightning/log/record.ts';
-import type { Write } from '../../../../src/features/lightning/ports.ts';
-import { unpackStatements } from '../../../../src/features/lightning/statements.ts';
+import { decodeConsecutiveBatches } from '#features/lightning/log/batch.ts';
+import { dropReplacedWrites } from '#features/lightning/log/current.ts';
+import { getLogPath, listLogFiles } from '#features/lightning/log/files.ts';
+import { WriteJournal } from '#features/lightning/log/journal.ts';
+import { WriteLog } from '#features/lightning/log/log.ts';
+import { readRecordsUntilIncomplete } from '#features/lightning/log/read.ts';
+import { getPackedStatements, type LogRecord, RECORD } from '#features/lightning/log/record.ts';
+import type { Write } from '#features/lightning/ports.ts';
+import { unpackStatements } from '#features/lightning/statements.ts';
 import { add, LogFixture } from './fixture.ts';
 import { addsChannel } from './toy-writes.ts';
 

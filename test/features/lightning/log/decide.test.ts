@@ -1,6 +1,6 @@
 import { describe, expect, test } from '@jest/globals';
 import * as fc from 'fast-check';
-import { classifyWrite, getVersionDelta, type LogHead } from '../../../../src/features/lightning/log/decide.ts';
+import { classifyWrite, getVersionDelta, type LogHead } from '#features/lightning/log/decide.ts';
 
 const TOP = 2 ** 32;
 const version = fc.oneof(fc.integer({ min: 0, max: TOP - 1 }), fc.constantFrom(0, 1, TOP - 1, 2 ** 31));

@@ -1,12 +1,12 @@
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { getLogPath } from '../../../../src/features/lightning/log/files.ts';
-import { WriteJournal } from '../../../../src/features/lightning/log/journal.ts';
-import { WriteLog } from '../../../../src/features/lightning/log/log.ts';
-import { encodeRecord, RECORD } from '../../../../src/features/lightning/log/record.ts';
-import type { Write } from '../../../../src/features/lightning/ports.ts';
-import { areAllStatementsPragmas, packStatements } from '../../../../src/features/lightning/statements.ts';
+import { getLogPath } from '#features/lightning/log/files.ts';
+import { WriteJournal } from '#features/lightning/log/journal.ts';
+import { WriteLog } from '#features/lightning/log/log.ts';
+import { encodeRecord, RECORD } from '#features/lightning/log/record.ts';
+import type { Write } from '#features/lightning/ports.ts';
+import { areAllStatementsPragmas, packStatements } from '#features/lightning/statements.ts';
 
 /** Small, so that tests fill both files of a journal. */
 const JOURNAL = 16 * 1024;

@@ -2,9 +2,9 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, test } from '@jest/globals';
-import { listLogFiles } from '../../../../src/features/lightning/log/files.ts';
-import { rebuildDatabase } from '../../../../src/features/lightning/log/rebuild.ts';
-import { describeWithMount, withSmallDisk } from '../../../support/small-disk.ts';
+import { listLogFiles } from '#features/lightning/log/files.ts';
+import { rebuildDatabase } from '#features/lightning/log/rebuild.ts';
+import { describeWithMount, withSmallDisk } from '#test/support/small-disk.ts';
 import { add, LogFixture } from './fixture.ts';
 import { addsChannel, FIRST } from './toy-writes.ts';
 

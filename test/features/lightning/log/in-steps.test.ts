@@ -4,7 +4,7 @@ import { open } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
-import { copyFileWithPeriodicSync, removeGradually } from '../../../../src/features/lightning/log/in-steps.ts';
+import { copyFileWithPeriodicSync, removeGradually } from '#features/lightning/log/in-steps.ts';
 
 const MEGABYTE = 1024 * 1024;
 

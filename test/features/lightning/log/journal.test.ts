@@ -2,7 +2,7 @@ import { readFileSync, rmSync, truncateSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from '@jest/globals';
 import * as fc from 'fast-check';
-import { decodeConsecutiveBatches, encodeBatch } from '../../../../src/features/lightning/log/batch.ts';
+import { decodeConsecutiveBatches, encodeBatch } from '#features/lightning/log/batch.ts';
 import { LogFixture } from './fixture.ts';
 import { addsChannel, toyWrites } from './toy-writes.ts';
 

@@ -1,7 +1,7 @@
 import { readFileSync, rmSync, truncateSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from '@jest/globals';
-import { startNewLogFromDatabase } from '../../../../src/features/lightning/log/reset.ts';
+import { startNewLogFromDatabase } from '#features/lightning/log/reset.ts';
 import { add, LogFixture } from './fixture.ts';
 import { addsChannel, toyWrites } from './toy-writes.ts';
 

@@ -2,9 +2,9 @@ import { closeSync, mkdtempSync, openSync, rmSync, writeFileSync } from 'node:fs
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, describe, expect, test } from '@jest/globals';
-import { type LogEnd, readRecordsUntilIncomplete } from '../../../../src/features/lightning/log/read.ts';
-import { encodeRecord, RECORD } from '../../../../src/features/lightning/log/record.ts';
-import { packStatements } from '../../../../src/features/lightning/statements.ts';
+import { type LogEnd, readRecordsUntilIncomplete } from '#features/lightning/log/read.ts';
+import { encodeRecord, RECORD } from '#features/lightning/log/record.ts';
+import { packStatements } from '#features/lightning/statements.ts';
 import { toyWrites } from './toy-writes.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'ledgerhold-read-'));

@@ -1,8 +1,8 @@
 import { join } from 'node:path';
 import { describe, expect, test } from '@jest/globals';
-import { listLogFiles } from '../../../../src/features/lightning/log/files.ts';
-import { rebuildDatabase } from '../../../../src/features/lightning/log/rebuild.ts';
-import { onlyInLongRun } from '../../../support/seeds.ts';
+import { listLogFiles } from '#features/lightning/log/files.ts';
+import { rebuildDatabase } from '#features/lightning/log/rebuild.ts';
+import { onlyInLongRun } from '#test/support/seeds.ts';
 import { LogFixture } from './fixture.ts';
 import { contentOf, RECORDINGS, recordedDatabase, recordedWrites } from './recordings.ts';
 

@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import { describe, expect, test } from '@jest/globals';
-import { listLogFiles } from '../../../../src/features/lightning/log/files.ts';
-import { rebuildDatabase } from '../../../../src/features/lightning/log/rebuild.ts';
+import { listLogFiles } from '#features/lightning/log/files.ts';
+import { rebuildDatabase } from '#features/lightning/log/rebuild.ts';
 import { LogFixture } from './fixture.ts';
 import { contentOf, RECORDINGS, recordedDatabase, recordedWrites } from './recordings.ts';
 import { addsChannel, toyWrites } from './toy-writes.ts';

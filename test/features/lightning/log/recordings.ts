@@ -2,7 +2,7 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 import { gunzipSync } from 'node:zlib';
-import type { Write } from '../../../../src/features/lightning/ports.ts';
+import type { Write } from '#features/lightning/ports.ts';
 
 /** Recordings of a real lightningd. Undefined if this machine has none. */
 export const RECORDINGS =

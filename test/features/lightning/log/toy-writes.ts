@@ -1,4 +1,4 @@
-import type { Write } from '../../../../src/features/lightning/ports.ts';
+import type { Write } from '#features/lightning/ports.ts';
 
 /** What ends each write of a real node. */
 const raise = (version: number): string =>

@@ -9,7 +9,7 @@ jest.unstable_mockModule('node:fs', () => ({
   writev: (_fd: number, buffers: Buffer[], position: number, done: (error: null, result: unknown) => void) =>
     done(null, { bytesWritten: Buffer.concat(buffers).copy(file, position, 0, bytesPerWrite) }),
 }));
-const { writeAllAt } = await import('../../../../src/features/lightning/log/write-all.ts');
+const { writeAllAt } = await import('#features/lightning/log/write-all.ts');
 
 test.each([1, 2, 3, 4, 9])(
   'a file write that stores only %i bytes at a time is continued to the end',

@@ -4,11 +4,11 @@ import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
-import { readGuardProblems } from '../../../../src/features/lightning/plugin/guard-problems.ts';
-import { serializeMessage } from '../../../../src/features/lightning/plugin/messages.ts';
-import { PROBE_ID } from '../../../../src/features/lightning/plugin/supervisor.ts';
-import { listChildProcesses } from '../../../fakes/lightning/plugin-process.ts';
-import { pollUntilDefined } from '../../../support/processes.ts';
+import { readGuardProblems } from '#features/lightning/plugin/guard-problems.ts';
+import { serializeMessage } from '#features/lightning/plugin/messages.ts';
+import { PROBE_ID } from '#features/lightning/plugin/supervisor.ts';
+import { listChildProcesses } from '#test/fakes/lightning/plugin-process.ts';
+import { pollUntilDefined } from '#test/support/processes.ts';
 
 const PARENT = join(import.meta.dirname, '../../../fakes/lightning/guarded-parent.ts');
 

@@ -1,7 +1,7 @@
 import { describe, expect, test } from '@jest/globals';
-import { LARGE_CHANGES, MeasuredNode } from '../../../fakes/lightning/measured-node.ts';
-import { INVOICE } from '../../../fakes/lightning/statements.ts';
-import { onlyInLongRun } from '../../../support/seeds.ts';
+import { LARGE_CHANGES, MeasuredNode } from '#test/fakes/lightning/measured-node.ts';
+import { INVOICE } from '#test/fakes/lightning/statements.ts';
+import { onlyInLongRun } from '#test/support/seeds.ts';
 
 const CHANGE_BYTES = 30e6;
 

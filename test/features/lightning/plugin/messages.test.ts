@@ -1,6 +1,6 @@
 import { describe, expect, test } from '@jest/globals';
 import * as fc from 'fast-check';
-import { createMessageSplitter } from '../../../../src/features/lightning/plugin/messages.ts';
+import { createMessageSplitter } from '#features/lightning/plugin/messages.ts';
 
 /** With quotes, backslashes and braces more often than by chance. */
 const TEXT = fc.string({

@@ -1,11 +1,8 @@
 import { describe, expect, test } from '@jest/globals';
 import * as fc from 'fast-check';
-import { parseMessage } from '../../../../src/features/lightning/plugin/messages.ts';
-import {
-  parsePackedRequest,
-  parseRequestWithoutStatements,
-} from '../../../../src/features/lightning/plugin/parse-request.ts';
-import { packStatements } from '../../../../src/features/lightning/statements.ts';
+import { parseMessage } from '#features/lightning/plugin/messages.ts';
+import { parsePackedRequest, parseRequestWithoutStatements } from '#features/lightning/plugin/parse-request.ts';
+import { packStatements } from '#features/lightning/statements.ts';
 
 /** What a JSON string can contain, as bytes in Latin-1: escapes, UTF-8, halves of surrogate pairs, and invalid UTF-8. */
 const CHARACTERS = ['a', ']', ',', '\\"', '\\\\', '\\n', '\\u00e9', '\\ud83c\\udf0a', '\\uD83C', '\\uDF0A'].concat(

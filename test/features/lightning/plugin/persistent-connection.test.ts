@@ -1,8 +1,8 @@
 import { setImmediate as turn } from 'node:timers/promises';
 import { beforeEach, describe, expect, test } from '@jest/globals';
-import { TargetAway, WriteRefused } from '../../../../src/features/lightning/errors.ts';
-import { PersistentConnection } from '../../../../src/features/lightning/plugin/persistent-connection.ts';
-import { MemoryTarget } from '../../../fakes/lightning/memory-target.ts';
+import { TargetAway, WriteRefused } from '#features/lightning/errors.ts';
+import { PersistentConnection } from '#features/lightning/plugin/persistent-connection.ts';
+import { MemoryTarget } from '#test/fakes/lightning/memory-target.ts';
 
 const write = (version: number) => ({ version, statements: [`${version}`] });
 

@@ -1,11 +1,11 @@
 import { setImmediate as turn } from 'node:timers/promises';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
-import { createMessageSplitter, parseMessage } from '../../../../src/features/lightning/plugin/messages.ts';
-import type { Worker } from '../../../../src/features/lightning/plugin/supervisor.ts';
-import { MemoryTarget } from '../../../fakes/lightning/memory-target.ts';
-import { ModelNode } from '../../../fakes/lightning/node.ts';
-import { startInProcessPlugin, startInProcessWorker } from '../../../fakes/lightning/plugin.ts';
-import { INVOICE, SCHEMA } from '../../../fakes/lightning/statements.ts';
+import { createMessageSplitter, parseMessage } from '#features/lightning/plugin/messages.ts';
+import type { Worker } from '#features/lightning/plugin/supervisor.ts';
+import { MemoryTarget } from '#test/fakes/lightning/memory-target.ts';
+import { ModelNode } from '#test/fakes/lightning/node.ts';
+import { startInProcessPlugin, startInProcessWorker } from '#test/fakes/lightning/plugin.ts';
+import { INVOICE, SCHEMA } from '#test/fakes/lightning/statements.ts';
 
 describe('the Lightning plugin', () => {
   let target: MemoryTarget;

@@ -2,12 +2,12 @@ import { spawnSync } from 'node:child_process';
 import { DatabaseSync } from 'node:sqlite';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { describe, expect, test } from '@jest/globals';
-import { dumpDatabaseContents } from '../../../fakes/lightning/contents.ts';
-import { GuardedNode } from '../../../fakes/lightning/guarded-node.ts';
-import { PLUGIN } from '../../../fakes/lightning/plugin-process.ts';
-import { INVOICE, SCHEMA } from '../../../fakes/lightning/statements.ts';
-import { pollUntilDefined } from '../../../support/processes.ts';
-import { createSeededRandom } from '../../../support/seeded-random.ts';
+import { dumpDatabaseContents } from '#test/fakes/lightning/contents.ts';
+import { GuardedNode } from '#test/fakes/lightning/guarded-node.ts';
+import { PLUGIN } from '#test/fakes/lightning/plugin-process.ts';
+import { INVOICE, SCHEMA } from '#test/fakes/lightning/statements.ts';
+import { pollUntilDefined } from '#test/support/processes.ts';
+import { createSeededRandom } from '#test/support/seeded-random.ts';
 
 const isGone = (pid: number) => async (): Promise<true | undefined> => {
   try {

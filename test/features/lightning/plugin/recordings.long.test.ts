@@ -1,10 +1,10 @@
 import { setImmediate as turn } from 'node:timers/promises';
 import { expect, test } from '@jest/globals';
-import { createMessageSplitter, parseMessage } from '../../../../src/features/lightning/plugin/messages.ts';
-import { MemoryTarget } from '../../../fakes/lightning/memory-target.ts';
-import { startInProcessPlugin, startInProcessWorker } from '../../../fakes/lightning/plugin.ts';
-import { describeWithLightningRecordings, readRecordedSessions } from '../../../fakes/lightning/recordings.ts';
-import { onlyInLongRun } from '../../../support/seeds.ts';
+import { createMessageSplitter, parseMessage } from '#features/lightning/plugin/messages.ts';
+import { MemoryTarget } from '#test/fakes/lightning/memory-target.ts';
+import { startInProcessPlugin, startInProcessWorker } from '#test/fakes/lightning/plugin.ts';
+import { describeWithLightningRecordings, readRecordedSessions } from '#test/fakes/lightning/recordings.ts';
+import { onlyInLongRun } from '#test/support/seeds.ts';
 
 describeWithLightningRecordings('the plugin, with what a real lightningd sent', () => {
   test.each(['a', 'b', ...onlyInLongRun('c-A'), 'd-B'])(

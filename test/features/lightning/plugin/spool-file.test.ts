@@ -2,9 +2,9 @@ import { appendFileSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
-import { encodeRecord, RECORD } from '../../../../src/features/lightning/log/record.ts';
-import { readSpooledRecords, readSpoolSummary, Spool } from '../../../../src/features/lightning/plugin/spool.ts';
-import { packStatements } from '../../../../src/features/lightning/statements.ts';
+import { encodeRecord, RECORD } from '#features/lightning/log/record.ts';
+import { readSpooledRecords, readSpoolSummary, Spool } from '#features/lightning/plugin/spool.ts';
+import { packStatements } from '#features/lightning/statements.ts';
 
 const MANY = 1e6;
 const write = (version: number) => ({ version, statements: [`change ${version}`] });

@@ -1,4 +1,4 @@
-import { type ReplicaServerOptions, serveReplica } from '../../../../src/features/lightning/replica/server.ts';
+import { type ReplicaServerOptions, serveReplica } from '#features/lightning/replica/server.ts';
 
 /** A replica in a process of its own, which a test can kill. It is sent its options, and sends back its port. */
 export type ChildOptions = Pick<ReplicaServerOptions, 'folder' | 'key'> & { readonly pin: string };

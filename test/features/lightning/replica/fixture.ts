@@ -1,13 +1,9 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { connectReplica, type Replica, type ReplicaOptions } from '../../../../src/features/lightning/connect.ts';
-import { computePublicKeyPin, generatePrivateKey } from '../../../../src/features/lightning/identity.ts';
-import {
-  type ReplicaServer,
-  type ReplicaServerOptions,
-  serveReplica,
-} from '../../../../src/features/lightning/replica/server.ts';
+import { connectReplica, type Replica, type ReplicaOptions } from '#features/lightning/connect.ts';
+import { computePublicKeyPin, generatePrivateKey } from '#features/lightning/identity.ts';
+import { type ReplicaServer, type ReplicaServerOptions, serveReplica } from '#features/lightning/replica/server.ts';
 
 /** A replica on this machine for the nodes `alice` and `bob`, in a folder that ends with its scope. */
 export class ReplicaFixture implements AsyncDisposable {

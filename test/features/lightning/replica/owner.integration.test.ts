@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 import { describe, expect, test } from '@jest/globals';
-import type { Write } from '../../../../src/features/lightning/ports.ts';
+import type { Write } from '#features/lightning/ports.ts';
 import { ReplicaFixture } from './fixture.ts';
 
 const FIRST_ID = `02${'aa'.repeat(32)}`;

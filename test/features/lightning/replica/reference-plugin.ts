@@ -1,8 +1,8 @@
 import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
 import { deflateSync, inflateSync } from 'node:zlib';
-import type { Write } from '../../../../src/features/lightning/ports.ts';
-import { SocketReader } from '../../../../src/features/lightning/replica/socket-reader.ts';
+import type { Write } from '#features/lightning/ports.ts';
+import { SocketReader } from '#features/lightning/replica/socket-reader.ts';
 
 /** Speaks as the reference `backup` plugin does, by its published protocol: each packet in two parts, one question at a time. */
 export class ReferencePlugin {

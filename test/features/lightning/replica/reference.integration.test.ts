@@ -2,7 +2,7 @@ import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 import { describe, expect, test } from '@jest/globals';
-import { reserveFreePorts } from '../../../../src/io/process/supervised-program.ts';
+import { reserveFreePorts } from '#io/process/supervised-program.ts';
 import { addsChannel, toyWrites } from '../log/toy-writes.ts';
 import { ReplicaFixture } from './fixture.ts';
 import { ReferencePlugin } from './reference-plugin.ts';

@@ -2,10 +2,10 @@ import { mkdtempSync, rmSync, truncateSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, expect, test } from '@jest/globals';
-import { generatePrivateKey } from '../../../../src/features/lightning/identity.ts';
-import { WriteJournal } from '../../../../src/features/lightning/log/journal.ts';
-import type { Write } from '../../../../src/features/lightning/ports.ts';
-import { ReplicatedNode } from '../../../../src/features/lightning/replica/node.ts';
+import { generatePrivateKey } from '#features/lightning/identity.ts';
+import { WriteJournal } from '#features/lightning/log/journal.ts';
+import type { Write } from '#features/lightning/ports.ts';
+import { ReplicatedNode } from '#features/lightning/replica/node.ts';
 import { ReplicaFixture } from './fixture.ts';
 
 const write = (version: number, text = 'a; -- \n ü'): Write => ({

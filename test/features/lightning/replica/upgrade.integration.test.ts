@@ -3,7 +3,7 @@ import { expect, jest, test } from '@jest/globals';
 import { toyWrites } from '../log/toy-writes.ts';
 
 const WORKER = pathToFileURL('/nowhere/worker.js');
-jest.unstable_mockModule('../../../../src/features/lightning/log/worker.ts', () => ({ WORKER }));
+jest.unstable_mockModule('#features/lightning/log/worker.ts', () => ({ WORKER }));
 
 test('a Lightning replica keeps accepting writes after an in-place software upgrade', async () => {
   const { ReplicaFixture } = await import('./fixture.ts');

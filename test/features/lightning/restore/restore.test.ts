@@ -3,17 +3,14 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
 import * as fc from 'fast-check';
-import type { Sha256 } from '../../../../src/core/names.ts';
-import { TargetAway } from '../../../../src/features/lightning/errors.ts';
+import type { Sha256 } from '#core/names.ts';
+import { TargetAway } from '#features/lightning/errors.ts';
 import {
   decideIfNewestStateRestorable,
   type RestoreSourceName,
   type SourceReport,
-} from '../../../../src/features/lightning/restore/decide.ts';
-import {
-  type LightningRestoreOptions,
-  restoreNewestDatabase,
-} from '../../../../src/features/lightning/restore/restore.ts';
+} from '#features/lightning/restore/decide.ts';
+import { type LightningRestoreOptions, restoreNewestDatabase } from '#features/lightning/restore/restore.ts';
 
 describe('the state that may be restored', () => {
   const anywhere = fc.oneof(

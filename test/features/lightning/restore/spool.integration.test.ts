@@ -3,9 +3,9 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
-import { getSpoolFolder, Spool } from '../../../../src/features/lightning/plugin/spool.ts';
-import type { RestoreSourceName } from '../../../../src/features/lightning/restore/decide.ts';
-import { restoreNewestDatabase } from '../../../../src/features/lightning/restore/restore.ts';
+import { getSpoolFolder, Spool } from '#features/lightning/plugin/spool.ts';
+import type { RestoreSourceName } from '#features/lightning/restore/decide.ts';
+import { restoreNewestDatabase } from '#features/lightning/restore/restore.ts';
 import { addsChannel, toyWrites } from '../log/toy-writes.ts';
 import { ReplicaFixture } from '../replica/fixture.ts';
 

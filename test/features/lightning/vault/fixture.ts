@@ -1,13 +1,13 @@
 import { join } from 'node:path';
-import type { Vault } from '../../../../src/core/vault.ts';
-import { connectReplica, type Replica } from '../../../../src/features/lightning/connect.ts';
-import { computePublicKeyPin, generatePrivateKey } from '../../../../src/features/lightning/identity.ts';
-import { loadOrCreateKey } from '../../../../src/features/lightning/replica/replica-folder.ts';
-import type { ReplicaServer } from '../../../../src/features/lightning/replica/server.ts';
-import type { LogWriter } from '../../../../src/features/lightning/vault/log.ts';
-import { serveVaultReplica, type VaultServerOptions } from '../../../../src/features/lightning/vault/serve.ts';
-import { createAgeDecryption, createAgeEncryption, generateAgeIdentity } from '../../../../src/io/crypto/age.ts';
-import { createKeyFileSigner } from '../../../../src/local/keys/key-file-signer.ts';
+import type { Vault } from '#core/vault.ts';
+import { connectReplica, type Replica } from '#features/lightning/connect.ts';
+import { computePublicKeyPin, generatePrivateKey } from '#features/lightning/identity.ts';
+import { loadOrCreateKey } from '#features/lightning/replica/replica-folder.ts';
+import type { ReplicaServer } from '#features/lightning/replica/server.ts';
+import type { LogWriter } from '#features/lightning/vault/log.ts';
+import { serveVaultReplica, type VaultServerOptions } from '#features/lightning/vault/serve.ts';
+import { createAgeDecryption, createAgeEncryption, generateAgeIdentity } from '#io/crypto/age.ts';
+import { createKeyFileSigner } from '#local/keys/key-file-signer.ts';
 
 /** Machines whose node `alice` waits for one vault. Each has a folder here. */
 export class MachinesFixture implements AsyncDisposable {

@@ -4,15 +4,15 @@ import { join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
-import { VaultUnavailable } from '../../../../src/core/vault.ts';
-import type { Replica } from '../../../../src/features/lightning/connect.ts';
+import { VaultUnavailable } from '#core/vault.ts';
+import type { Replica } from '#features/lightning/connect.ts';
 import {
   buildNextEncryptedEntry,
   putEntryIfAbsent,
   readNewestEntry,
   readVerifiedEntry,
-} from '../../../../src/features/lightning/vault/log.ts';
-import { MemoryVault } from '../../../fakes/memory-vault.ts';
+} from '#features/lightning/vault/log.ts';
+import { MemoryVault } from '#test/fakes/memory-vault.ts';
 import { addsChannel, toyWrites } from '../log/toy-writes.ts';
 import { MachinesFixture } from './fixture.ts';
 

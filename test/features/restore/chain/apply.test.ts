@@ -2,13 +2,13 @@ import { existsSync, globSync, mkdirSync, mkdtempSync, readFileSync, rmSync, uti
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { afterAll, beforeEach, expect, test } from '@jest/globals';
-import type { ChainRestorePlan } from '../../../../src/core/restore/chain-plan.ts';
-import type { ChainRequest } from '../../../../src/features/restore/contracts/target.ts';
-import type { BlockImport } from '../../../../src/features/restore/ledgers/chain/client.ts';
-import { ClientFailed } from '../../../../src/features/restore/ledgers/chain/errors.ts';
-import { createLastBlockTracker } from '../../../../src/protocols/ethereum/blocks/last-block.ts';
-import { getChainFileKey } from '../../../../src/vault/layout/layout.ts';
-import { replaceExports } from '../../../support/restore/replace-exports.ts';
+import type { ChainRestorePlan } from '#core/restore/chain-plan.ts';
+import type { ChainRequest } from '#features/restore/contracts/target.ts';
+import type { BlockImport } from '#features/restore/ledgers/chain/client.ts';
+import { ClientFailed } from '#features/restore/ledgers/chain/errors.ts';
+import { createLastBlockTracker } from '#protocols/ethereum/blocks/last-block.ts';
+import { replaceExports } from '#test/support/restore/replace-exports.ts';
+import { getChainFileKey } from '#vault/layout/layout.ts';
 
 // The import, its data directory and the backup are real. The client and the other nodes answer from `seen`.
 const WELL = {
@@ -57,15 +57,15 @@ await replace('running-client', {
 await replace('check-payloads', { isTesseraMissingAllPayloads: async () => !seen.hasPayloads });
 await replace('room', { explainLackOfRoom: async () => seen.lackOfRoom });
 await replace('survey', { compareLiveNodesWithBackup: async () => seen });
-const { chainTarget } = await import('../../../../src/features/restore/ledgers/chain/target.ts');
-const { updateMark, WORK_FOLDER } = await import('../../../../src/features/restore/ledgers/chain/datadir.ts');
-const { withDatadirLock } = await import('../../../../src/features/restore/ledgers/chain/datadir-lock.ts');
-const { openBlockFile } = await import('../../../../src/features/restore/ledgers/chain/block-file.ts');
-const { notePrivateTransactions } = await import('../../../../src/features/restore/ledgers/chain/private-state.ts');
-const { readValidHistory } = await import('../../../../src/features/restore/ledgers/chain/valid-history.ts');
-const { CHAIN_NODE, createHistoryFixture } = await import('../../../support/chain/toy-history.ts');
-const { createTestVaultContext } = await import('../../../support/context.ts');
-const { generateKeys } = await import('../../../support/sets/toy-sets.ts');
+const { chainTarget } = await import('#features/restore/ledgers/chain/target.ts');
+const { updateMark, WORK_FOLDER } = await import('#features/restore/ledgers/chain/datadir.ts');
+const { withDatadirLock } = await import('#features/restore/ledgers/chain/datadir-lock.ts');
+const { openBlockFile } = await import('#features/restore/ledgers/chain/block-file.ts');
+const { notePrivateTransactions } = await import('#features/restore/ledgers/chain/private-state.ts');
+const { readValidHistory } = await import('#features/restore/ledgers/chain/valid-history.ts');
+const { CHAIN_NODE, createHistoryFixture } = await import('#test/support/chain/toy-history.ts');
+const { createTestVaultContext } = await import('#test/support/context.ts');
+const { generateKeys } = await import('#test/support/sets/toy-sets.ts');
 
 const backup = await createHistoryFixture(4, { blocksPerFile: 2, compression: 'gzip' });
 await backup.run('first');

@@ -1,21 +1,17 @@
 import { existsSync, rmSync, writeFileSync } from 'node:fs';
 import { expect, test } from '@jest/globals';
-import { createNotes } from '../../../../src/core/restore/notes/notes.ts';
-import { markRestored } from '../../../../src/features/restore/ledgers/chain/datadir.ts';
-import type { Job } from '../../../../src/features/restore/ledgers/chain/job.ts';
-import {
-  checkNodeFiles,
-  type NodeIdentity,
-  putBackNodeFiles,
-} from '../../../../src/features/restore/ledgers/chain/node-files.ts';
-import { listChainSteps } from '../../../../src/features/restore/ledgers/chain/steps.ts';
-import { listVaultSubfolderNames } from '../../../../src/vault/logs/manifests.ts';
-import { MemoryVault } from '../../../fakes/memory-vault.ts';
-import { createHistoryRunner } from '../../../support/chain/toy-history.ts';
-import { KEYS } from '../../../support/chain/validators.ts';
-import { ChainWorld, FORK, HEAD } from '../../../support/restore/chain-world.ts';
-import { after, listMissingGuards, readGuard } from '../../../support/restore/guards.ts';
-import { generateKeys } from '../../../support/sets/toy-sets.ts';
+import { createNotes } from '#core/restore/notes/notes.ts';
+import { markRestored } from '#features/restore/ledgers/chain/datadir.ts';
+import type { Job } from '#features/restore/ledgers/chain/job.ts';
+import { checkNodeFiles, type NodeIdentity, putBackNodeFiles } from '#features/restore/ledgers/chain/node-files.ts';
+import { listChainSteps } from '#features/restore/ledgers/chain/steps.ts';
+import { MemoryVault } from '#test/fakes/memory-vault.ts';
+import { createHistoryRunner } from '#test/support/chain/toy-history.ts';
+import { KEYS } from '#test/support/chain/validators.ts';
+import { ChainWorld, FORK, HEAD } from '#test/support/restore/chain-world.ts';
+import { after, listMissingGuards, readGuard } from '#test/support/restore/guards.ts';
+import { generateKeys } from '#test/support/sets/toy-sets.ts';
+import { listVaultSubfolderNames } from '#vault/logs/manifests.ts';
 
 const AT_ONCE = { timeoutSeconds: 0, staySeconds: 0 };
 

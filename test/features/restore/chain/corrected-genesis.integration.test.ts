@@ -1,18 +1,15 @@
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, jest, test } from '@jest/globals';
-import type { BlockFile } from '../../../../src/core/chain/chain.ts';
-import { NodeName } from '../../../../src/core/names.ts';
-import {
-  assessGenesisFile,
-  findCorrectionInHeaders,
-} from '../../../../src/features/restore/ledgers/chain/corrected-genesis.ts';
-import { sha256 } from '../../../../src/io/crypto/digest.ts';
-import { getChainFileKey } from '../../../../src/vault/layout/layout.ts';
-import { MemoryVault } from '../../../fakes/memory-vault.ts';
-import { createTempFolder } from '../../../support/chain/geth.ts';
-import { RAISED } from '../../../support/chain/rule-cases.ts';
-import { buildRuleChain } from '../../../support/chain/rule-chain.ts';
+import type { BlockFile } from '#core/chain/chain.ts';
+import { NodeName } from '#core/names.ts';
+import { assessGenesisFile, findCorrectionInHeaders } from '#features/restore/ledgers/chain/corrected-genesis.ts';
+import { sha256 } from '#io/crypto/digest.ts';
+import { MemoryVault } from '#test/fakes/memory-vault.ts';
+import { createTempFolder } from '#test/support/chain/geth.ts';
+import { RAISED } from '#test/support/chain/rule-cases.ts';
+import { buildRuleChain } from '#test/support/chain/rule-chain.ts';
+import { getChainFileKey } from '#vault/layout/layout.ts';
 
 const node = NodeName.parse('chain');
 

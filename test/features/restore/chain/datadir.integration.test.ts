@@ -2,9 +2,9 @@ import { mkdir, mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
-import { readMark, updateMark, WORK_FOLDER } from '../../../../src/features/restore/ledgers/chain/datadir.ts';
-import { explainLackOfRoom } from '../../../../src/features/restore/ledgers/chain/room.ts';
-import type { FoundState } from '../../../../src/features/restore/ledgers/chain/state-source.ts';
+import { readMark, updateMark, WORK_FOLDER } from '#features/restore/ledgers/chain/datadir.ts';
+import { explainLackOfRoom } from '#features/restore/ledgers/chain/room.ts';
+import type { FoundState } from '#features/restore/ledgers/chain/state-source.ts';
 
 let datadir: string;
 beforeEach(async () => {

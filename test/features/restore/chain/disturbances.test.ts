@@ -1,7 +1,7 @@
 import { describe, expect, test } from '@jest/globals';
-import { KEYS } from '../../../support/chain/validators.ts';
-import { ChainWorld, FORK, HEAD } from '../../../support/restore/chain-world.ts';
-import { type Disturbance, disturbEveryBoundary, HUMAN_DISTURBANCES } from '../../../support/restore/disturbances.ts';
+import { KEYS } from '#test/support/chain/validators.ts';
+import { ChainWorld, FORK, HEAD } from '#test/support/restore/chain-world.ts';
+import { type Disturbance, disturbEveryBoundary, HUMAN_DISTURBANCES } from '#test/support/restore/disturbances.ts';
 
 const DISTURBANCES: Record<string, Disturbance<ChainWorld>> = {
   'the node starts': (world) => world.start(),

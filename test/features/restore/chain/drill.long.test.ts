@@ -2,13 +2,12 @@ import { cp, mkdtemp, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
-import type { Vault } from '../../../../src/core/vault.ts';
-import { drillChain } from '../../../../src/features/restore/ledgers/chain/drill.ts';
-import { startProgram } from '../../../../src/io/process/program.ts';
-import { createFolderVault } from '../../../../src/local/folder/folder-vault.ts';
-import { getCanonicalRecords, readHistory } from '../../../../src/vault/chain/history.ts';
-import { backUpChain } from '../../../support/chain/backup.ts';
-import { startClique } from '../../../support/chain/clique.ts';
+import type { Vault } from '#core/vault.ts';
+import { drillChain } from '#features/restore/ledgers/chain/drill.ts';
+import { startProgram } from '#io/process/program.ts';
+import { createFolderVault } from '#local/folder/folder-vault.ts';
+import { backUpChain } from '#test/support/chain/backup.ts';
+import { startClique } from '#test/support/chain/clique.ts';
 import {
   createTempFolder,
   describeWithGeth,
@@ -19,10 +18,11 @@ import {
   startDevGeth,
   startGeth,
   waitForBlock,
-} from '../../../support/chain/geth.ts';
-import { runCli } from '../../../support/cli/cli.ts';
-import { testInLongRun } from '../../../support/seeds.ts';
-import { generateKeys } from '../../../support/sets/toy-sets.ts';
+} from '#test/support/chain/geth.ts';
+import { runCli } from '#test/support/cli/cli.ts';
+import { testInLongRun } from '#test/support/seeds.ts';
+import { generateKeys } from '#test/support/sets/toy-sets.ts';
+import { getCanonicalRecords, readHistory } from '#vault/chain/history.ts';
 
 const keys = generateKeys();
 const BLOCKS_PER_FILE = 25;

@@ -1,11 +1,11 @@
 import { mkdir, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, test } from '@jest/globals';
-import { finishWithNetworkGenesis } from '../../../../src/features/restore/ledgers/chain/final-genesis.ts';
-import type { SwitchingImport } from '../../../../src/features/restore/ledgers/chain/genesis-switch.ts';
-import type { ImportGenesis } from '../../../../src/features/restore/ledgers/chain/import-genesis.ts';
-import type { RunStep } from '../../../../src/features/restore/shared/drill-steps.ts';
-import { createTempFolder } from '../../../support/chain/geth.ts';
+import { finishWithNetworkGenesis } from '#features/restore/ledgers/chain/final-genesis.ts';
+import type { SwitchingImport } from '#features/restore/ledgers/chain/genesis-switch.ts';
+import type { ImportGenesis } from '#features/restore/ledgers/chain/import-genesis.ts';
+import type { RunStep } from '#features/restore/shared/drill-steps.ts';
+import { createTempFolder } from '#test/support/chain/geth.ts';
 
 /** Logs the genesis that `init` gets, and refuses that of the network. */
 const CLIENT = `#!/bin/sh

@@ -3,14 +3,14 @@ import { mkdir, mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promis
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
-import { startFakeEthereumNode } from '../../../fakes/chain/ethereum-node.ts';
-import { buildToyChain } from '../../../support/chain/toy-chain.ts';
-import { installToyClient } from '../../../support/chain/toy-client.ts';
-import { buildBranch } from '../../../support/chain/toy-network.ts';
-import { runCli } from '../../../support/cli/cli.ts';
-import '../../../support/no-pauses.ts';
-import { describeFolders } from '../../../support/restore/decoy.ts';
-import { generateKeys } from '../../../support/sets/toy-sets.ts';
+import { startFakeEthereumNode } from '#test/fakes/chain/ethereum-node.ts';
+import { buildToyChain } from '#test/support/chain/toy-chain.ts';
+import { installToyClient } from '#test/support/chain/toy-client.ts';
+import { buildBranch } from '#test/support/chain/toy-network.ts';
+import { runCli } from '#test/support/cli/cli.ts';
+import '#test/support/no-pauses.ts';
+import { describeFolders } from '#test/support/restore/decoy.ts';
+import { generateKeys } from '#test/support/sets/toy-sets.ts';
 
 const keys = generateKeys();
 const chain = await buildToyChain(buildBranch(6, 1));

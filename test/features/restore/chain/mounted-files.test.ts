@@ -2,8 +2,8 @@ import { chmodSync, mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync }
 import { tmpdir } from 'node:os';
 import { dirname, join, relative } from 'node:path';
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
-import { findMountedFiles, type MountSearch } from '../../../../src/features/restore/ledgers/chain/mounted-files.ts';
-import { KEYS } from '../../../support/chain/validators.ts';
+import { findMountedFiles, type MountSearch } from '#features/restore/ledgers/chain/mounted-files.ts';
+import { KEYS } from '#test/support/chain/validators.ts';
 
 let dir: string;
 const at = (path: string) => join(dir, path);

@@ -1,11 +1,11 @@
 import { expect, test } from '@jest/globals';
-import type { ChainRestorePlan } from '../../../../src/core/restore/chain-plan.ts';
+import type { ChainRestorePlan } from '#core/restore/chain-plan.ts';
 import {
   createImportProgress,
   createUnpackProgress,
   parseImportedBlock,
-} from '../../../../src/features/restore/ledgers/chain/progress.ts';
-import { describePlannedTime } from '../../../../src/features/restore/ledgers/chain/recovery-time.ts';
+} from '#features/restore/ledgers/chain/progress.ts';
+import { describePlannedTime } from '#features/restore/ledgers/chain/recovery-time.ts';
 
 test('an import reports block, rate and time left every ten seconds, by the blocks of this run', () => {
   const lines: string[] = [];

@@ -1,12 +1,12 @@
 import { expect, test } from '@jest/globals';
-import { createNotes } from '../../../../src/core/restore/notes/notes.ts';
-import type { StepCheck } from '../../../../src/core/restore/steps.ts';
-import { checkOwnNode } from '../../../../src/features/restore/ledgers/chain/network.ts';
-import { requireRestoredStart } from '../../../../src/features/restore/ledgers/chain/started-node.ts';
-import { RpcUnavailable } from '../../../../src/io/http/json-rpc-errors.ts';
-import { indexBlocks } from '../../../fakes/chain/blocks.ts';
-import { buildValidatorBlocks, KEYS } from '../../../support/chain/validators.ts';
-import { ChainWorld, type FakeNode, HEAD, MAIN } from '../../../support/restore/chain-world.ts';
+import { createNotes } from '#core/restore/notes/notes.ts';
+import type { StepCheck } from '#core/restore/steps.ts';
+import { checkOwnNode } from '#features/restore/ledgers/chain/network.ts';
+import { requireRestoredStart } from '#features/restore/ledgers/chain/started-node.ts';
+import { RpcUnavailable } from '#io/http/json-rpc-errors.ts';
+import { indexBlocks } from '#test/fakes/chain/blocks.ts';
+import { buildValidatorBlocks, KEYS } from '#test/support/chain/validators.ts';
+import { ChainWorld, type FakeNode, HEAD, MAIN } from '#test/support/restore/chain-world.ts';
 
 /** What a validator signs that has started from the genesis. */
 const NEW_CHAIN = await indexBlocks(await buildValidatorBlocks(1));

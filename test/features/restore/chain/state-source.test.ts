@@ -1,13 +1,13 @@
 import { expect, test } from '@jest/globals';
-import type { StoredState } from '../../../../src/core/chain/stored-state.ts';
+import type { StoredState } from '#core/chain/stored-state.ts';
 import {
   explainPassingOver,
   findFittingBlock,
   findStateObstacle,
-} from '../../../../src/features/restore/ledgers/chain/state-source.ts';
-import { MemoryVault } from '../../../fakes/memory-vault.ts';
-import { createHistoryRunner } from '../../../support/chain/toy-history.ts';
-import { generateKeys } from '../../../support/sets/toy-sets.ts';
+} from '#features/restore/ledgers/chain/state-source.ts';
+import { MemoryVault } from '#test/fakes/memory-vault.ts';
+import { createHistoryRunner } from '#test/support/chain/toy-history.ts';
+import { generateKeys } from '#test/support/sets/toy-sets.ts';
 
 const NEEDS = { database: 'geth', needsPrivateState: false };
 

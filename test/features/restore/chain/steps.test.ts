@@ -1,7 +1,7 @@
 import { expect, test } from '@jest/globals';
-import type { ChainRestorePlan } from '../../../../src/core/restore/chain-plan.ts';
-import { toStartCommands } from '../../../../src/features/restore/ledgers/chain/steps.ts';
-import type { Client } from '../../../../src/protocols/ethereum/clients.ts';
+import type { ChainRestorePlan } from '#core/restore/chain-plan.ts';
+import { toStartCommands } from '#features/restore/ledgers/chain/steps.ts';
+import type { Client } from '#protocols/ethereum/clients.ts';
 
 /** The steps for a network whose survivor is at block 152, while an export goes on to block 156. */
 const listNetworkSteps = (client: Client, config?: object): string[] =>

@@ -1,21 +1,18 @@
 import { beforeAll, expect, jest, test } from '@jest/globals';
-import { toCanonicalBytes } from '../../../../src/core/canonical.ts';
-import { HistoryDamaged } from '../../../../src/core/chain/chain.ts';
-import { toSlot } from '../../../../src/core/time/schedule.ts';
-import {
-  assertChainFilesThawed,
-  readValidHistory,
-} from '../../../../src/features/restore/ledgers/chain/valid-history.ts';
-import { resolveChainManifestSelector } from '../../../../src/vault/chain/chain-set.ts';
-import { getCanonicalRecords, readHistory } from '../../../../src/vault/chain/history.ts';
-import { getChainManifestKey } from '../../../../src/vault/layout/layout.ts';
-import { UnknownFormat } from '../../../../src/vault/logs/documents.ts';
-import { CountingVault } from '../../../fakes/counting-vault.ts';
-import { buildToyChain } from '../../../support/chain/toy-chain.ts';
-import { createHistoryRunner, CHAIN_NODE as node } from '../../../support/chain/toy-history.ts';
-import { buildBranch, extendChain } from '../../../support/chain/toy-network.ts';
-import { listTimesUpTo, NETWORK, writeChainRuns } from '../../../support/growth/long-histories.ts';
-import { generateKeys } from '../../../support/sets/toy-sets.ts';
+import { toCanonicalBytes } from '#core/canonical.ts';
+import { HistoryDamaged } from '#core/chain/chain.ts';
+import { toSlot } from '#core/time/schedule.ts';
+import { assertChainFilesThawed, readValidHistory } from '#features/restore/ledgers/chain/valid-history.ts';
+import { CountingVault } from '#test/fakes/counting-vault.ts';
+import { buildToyChain } from '#test/support/chain/toy-chain.ts';
+import { createHistoryRunner, CHAIN_NODE as node } from '#test/support/chain/toy-history.ts';
+import { buildBranch, extendChain } from '#test/support/chain/toy-network.ts';
+import { listTimesUpTo, NETWORK, writeChainRuns } from '#test/support/growth/long-histories.ts';
+import { generateKeys } from '#test/support/sets/toy-sets.ts';
+import { resolveChainManifestSelector } from '#vault/chain/chain-set.ts';
+import { getCanonicalRecords, readHistory } from '#vault/chain/history.ts';
+import { getChainManifestKey } from '#vault/layout/layout.ts';
+import { UnknownFormat } from '#vault/logs/documents.ts';
 
 const keys = generateKeys();
 const NOW = new Date('2026-11-01T00:00:00Z');

@@ -1,7 +1,7 @@
 import { describe, expect, test } from '@jest/globals';
-import type { LiveDeployment, Service } from '../../../../src/features/restore/deployment/deployment.ts';
-import type { Context } from '../../../../src/features/shared/context.ts';
-import { mockSource } from '../../../support/restore/replace-exports.ts';
+import type { LiveDeployment, Service } from '#features/restore/deployment/deployment.ts';
+import type { Context } from '#features/shared/context.ts';
+import { mockSource } from '#test/support/restore/replace-exports.ts';
 
 // Each deployment has two services, and the second is the one that varies. No program runs: `answers` has their output.
 
@@ -29,12 +29,12 @@ mockSource('features/restore/deployment/open', {
   listDeploymentObstacles: async () => [],
 });
 const { checkAppsDown, checkDeploymentDown, checkDeploymentUp, checkServicesHealthy } = await import(
-  '../../../../src/features/restore/deployment/control.ts'
+  '#features/restore/deployment/control.ts'
 );
-const { openCompose } = await import('../../../../src/features/restore/deployment/compose.ts');
-const { openEcs } = await import('../../../../src/features/restore/deployment/ecs.ts');
-const { openKubernetes } = await import('../../../../src/features/restore/deployment/kubernetes.ts');
-const { openSystemd } = await import('../../../../src/features/restore/deployment/systemd.ts');
+const { openCompose } = await import('#features/restore/deployment/compose.ts');
+const { openEcs } = await import('#features/restore/deployment/ecs.ts');
+const { openKubernetes } = await import('#features/restore/deployment/kubernetes.ts');
+const { openSystemd } = await import('#features/restore/deployment/systemd.ts');
 
 const ctx = { childEnv: {} } as Context;
 

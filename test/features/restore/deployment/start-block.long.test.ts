@@ -2,24 +2,24 @@ import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from '@jest/globals';
-import { buildNodeControl, type NodeControl } from '../../../../src/core/restore/deployments.ts';
-import { createNotes } from '../../../../src/core/restore/notes/notes.ts';
-import type { Command } from '../../../../src/core/restore/plan.ts';
-import { checkDeploymentDown } from '../../../../src/features/restore/deployment/control.ts';
-import { askShell } from '../../../../src/features/restore/deployment/deployment.ts';
-import { createKubectlApi } from '../../../../src/features/restore/deployment/kubectl.ts';
-import { openKubectlWorkloads } from '../../../../src/features/restore/deployment/kubernetes.ts';
-import { listDeploymentObstacles } from '../../../../src/features/restore/deployment/open.ts';
-import { createRun } from '../../../../src/features/restore/run/actions.ts';
-import type { Context } from '../../../../src/features/shared/context.ts';
-import { createHttpsApi } from '../../../../src/io/kubernetes/https-api.ts';
-import { hasPolicy, isBlocked } from '../../../../src/io/kubernetes/start-block.ts';
-import { createWorkloads } from '../../../../src/io/kubernetes/workloads.ts';
-import { generateSigningKeyFile } from '../../../../src/local/keys/key-file-signer.ts';
-import { runCli } from '../../../support/cli/cli.ts';
-import { loadTestContext } from '../../../support/context.ts';
-import { type ApiServer, startApiServer } from '../../../support/deploy/api-server.ts';
-import { describeWithPrograms } from '../../../support/deploy/describe.ts';
+import { buildNodeControl, type NodeControl } from '#core/restore/deployments.ts';
+import { createNotes } from '#core/restore/notes/notes.ts';
+import type { Command } from '#core/restore/plan.ts';
+import { checkDeploymentDown } from '#features/restore/deployment/control.ts';
+import { askShell } from '#features/restore/deployment/deployment.ts';
+import { createKubectlApi } from '#features/restore/deployment/kubectl.ts';
+import { openKubectlWorkloads } from '#features/restore/deployment/kubernetes.ts';
+import { listDeploymentObstacles } from '#features/restore/deployment/open.ts';
+import { createRun } from '#features/restore/run/actions.ts';
+import type { Context } from '#features/shared/context.ts';
+import { createHttpsApi } from '#io/kubernetes/https-api.ts';
+import { hasPolicy, isBlocked } from '#io/kubernetes/start-block.ts';
+import { createWorkloads } from '#io/kubernetes/workloads.ts';
+import { generateSigningKeyFile } from '#local/keys/key-file-signer.ts';
+import { runCli } from '#test/support/cli/cli.ts';
+import { loadTestContext } from '#test/support/context.ts';
+import { type ApiServer, startApiServer } from '#test/support/deploy/api-server.ts';
+import { describeWithPrograms } from '#test/support/deploy/describe.ts';
 import {
   CLUSTER_PROGRAMS,
   DEPLOYMENTS,
@@ -27,8 +27,8 @@ import {
   NAMESPACE,
   startToyCluster,
   type ToyCluster,
-} from '../../../support/deploy/toy-cluster.ts';
-import { pollUntilDefined } from '../../../support/processes.ts';
+} from '#test/support/deploy/toy-cluster.ts';
+import { pollUntilDefined } from '#test/support/processes.ts';
 
 const GROUP = 'ledgerhold-recovery:lab:bank';
 const SCOPE = { namespace: NAMESPACE, deployments: DEPLOYMENTS };

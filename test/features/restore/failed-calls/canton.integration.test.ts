@@ -1,4 +1,4 @@
-import { CANTON_RECOVERIES } from '../../../support/restore/failed-calls/canton.ts';
-import { testFailedCalls } from '../../../support/restore/failed-calls/sweep.ts';
+import { CANTON_RECOVERIES } from '#test/support/restore/failed-calls/canton.ts';
+import { testFailedCalls } from '#test/support/restore/failed-calls/sweep.ts';
 
 testFailedCalls(CANTON_RECOVERIES, 6);

@@ -1,4 +1,4 @@
-import { CHAIN_RECOVERIES } from '../../../support/restore/failed-calls/chain.ts';
-import { testFailedCalls } from '../../../support/restore/failed-calls/sweep.ts';
+import { CHAIN_RECOVERIES } from '#test/support/restore/failed-calls/chain.ts';
+import { testFailedCalls } from '#test/support/restore/failed-calls/sweep.ts';
 
 testFailedCalls(CHAIN_RECOVERIES, 10);

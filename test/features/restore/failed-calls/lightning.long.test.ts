@@ -1,4 +1,4 @@
-import { LIGHTNING_RECOVERIES } from '../../../support/restore/failed-calls/lightning.ts';
-import { testFailedCalls } from '../../../support/restore/failed-calls/sweep.ts';
+import { LIGHTNING_RECOVERIES } from '#test/support/restore/failed-calls/lightning.ts';
+import { testFailedCalls } from '#test/support/restore/failed-calls/sweep.ts';
 
 testFailedCalls(LIGHTNING_RECOVERIES);

@@ -1,4 +1,4 @@
-import { SPLICE_RECOVERIES } from '../../../support/restore/failed-calls/splice.ts';
-import { testFailedCalls } from '../../../support/restore/failed-calls/sweep.ts';
+import { SPLICE_RECOVERIES } from '#test/support/restore/failed-calls/splice.ts';
+import { testFailedCalls } from '#test/support/restore/failed-calls/sweep.ts';
 
 testFailedCalls(SPLICE_RECOVERIES);

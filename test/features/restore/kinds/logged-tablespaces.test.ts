@@ -1,7 +1,7 @@
 import { expect, test } from '@jest/globals';
-import type { PlannedServer } from '../../../../src/features/restore/kinds/pgbackrest/log-stop.ts';
-import type { Context } from '../../../../src/features/shared/context.ts';
-import { replaceExports } from '../../../support/restore/replace-exports.ts';
+import type { PlannedServer } from '#features/restore/kinds/pgbackrest/log-stop.ts';
+import type { Context } from '#features/shared/context.ts';
+import { replaceExports } from '#test/support/restore/replace-exports.ts';
 
 const names = [1, 2, 3].map((n) => `00000001000000000000000${n}`);
 let scans = 0;
@@ -18,7 +18,7 @@ await replaceExports('io/postgres/wal/archive', {
   listReplayedLog: async () => ({ names, segmentBytes: 0x1000000, stopLsn: 0, stored: { scan } }),
 });
 const { checkLoggedTablespaces, listLoggedTablespaces } = await import(
-  '../../../../src/features/restore/kinds/pgbackrest/tablespaces.ts'
+  '#features/restore/kinds/pgbackrest/tablespaces.ts'
 );
 
 const ctx = { signal: AbortSignal.any([]), report: () => {} } as unknown as Context;

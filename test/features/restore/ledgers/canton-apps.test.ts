@@ -1,13 +1,13 @@
 import { describe, expect, test } from '@jest/globals';
-import { type DatabaseUsers, type Ingestion, ProbeRefused } from '../../../../src/core/aws/probe.ts';
-import type { DatabasePlan } from '../../../../src/core/restore/database-plan.ts';
-import { COMPARED_IDENTITY } from '../../../../src/core/restore/notes/databases.ts';
-import { openNotes } from '../../../../src/core/restore/notes/notes.ts';
-import { assessOutcome } from '../../../../src/core/restore/outcome.ts';
-import type { Run, StepSource } from '../../../../src/features/restore/contracts/recovery.ts';
-import type { RecoveredNode } from '../../../../src/features/restore/deployment/node.ts';
-import { MemoryVault } from '../../../fakes/memory-vault.ts';
-import { replaceExports } from '../../../support/restore/replace-exports.ts';
+import { type DatabaseUsers, type Ingestion, ProbeRefused } from '#core/aws/probe.ts';
+import type { DatabasePlan } from '#core/restore/database-plan.ts';
+import { COMPARED_IDENTITY } from '#core/restore/notes/databases.ts';
+import { openNotes } from '#core/restore/notes/notes.ts';
+import { assessOutcome } from '#core/restore/outcome.ts';
+import type { Run, StepSource } from '#features/restore/contracts/recovery.ts';
+import type { RecoveredNode } from '#features/restore/deployment/node.ts';
+import { MemoryVault } from '#test/fakes/memory-vault.ts';
+import { replaceExports } from '#test/support/restore/replace-exports.ts';
 
 /** A database in RDS, as its probe shows it. Without `offset`, it does not answer. */
 interface Database extends Ingestion {
@@ -46,10 +46,10 @@ await replaceExports('features/shared/databases/database-readers', {
 await replaceExports('vault/sets/newest', {
   findNewestManifest: async () => newestFacts && { facts: newestFacts, components: [] },
 });
-const { buildSpliceNeeds } = await import('../../../../src/features/restore/ledgers/canton/splice.ts');
-const { buildCantonNeeds } = await import('../../../../src/features/restore/ledgers/canton/needs.ts');
-const { buildComposeOfflineStart } = await import('../../../../src/features/restore/ledgers/canton/splice-offline.ts');
-const { buildStartSteps } = await import('../../../../src/features/restore/steps/start.ts');
+const { buildSpliceNeeds } = await import('#features/restore/ledgers/canton/splice.ts');
+const { buildCantonNeeds } = await import('#features/restore/ledgers/canton/needs.ts');
+const { buildComposeOfflineStart } = await import('#features/restore/ledgers/canton/splice-offline.ts');
+const { buildStartSteps } = await import('#features/restore/steps/start.ts');
 
 const HOUR_MS = 3_600_000;
 const SEALED_AT = '2026-11-01T00:00:00Z';

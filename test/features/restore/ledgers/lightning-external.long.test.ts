@@ -3,16 +3,16 @@ import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, w
 import { basename, dirname, join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
-import { generateAgeIdentity } from '../../../../src/io/crypto/age.ts';
-import { parseConnection } from '../../../../src/io/postgres/connection.ts';
-import { startThrowawayPostgres, type ThrowawayPostgres } from '../../../../src/io/postgres/servers/server.ts';
-import { openSession } from '../../../../src/io/postgres/sessions/session.ts';
-import { generateSigningKeyFile } from '../../../../src/local/keys/key-file-signer.ts';
-import { deriveNodeId } from '../../../../src/protocols/lightning/secret.ts';
-import { createTempFolder } from '../../../support/chain/geth.ts';
-import { runCli } from '../../../support/cli/cli.ts';
-import { startLightningRpc } from '../../../support/lightning-rpc.ts';
-import { describeWithPostgres } from '../../../support/postgres.ts';
+import { generateAgeIdentity } from '#io/crypto/age.ts';
+import { parseConnection } from '#io/postgres/connection.ts';
+import { startThrowawayPostgres, type ThrowawayPostgres } from '#io/postgres/servers/server.ts';
+import { openSession } from '#io/postgres/sessions/session.ts';
+import { generateSigningKeyFile } from '#local/keys/key-file-signer.ts';
+import { deriveNodeId } from '#protocols/lightning/secret.ts';
+import { createTempFolder } from '#test/support/chain/geth.ts';
+import { runCli } from '#test/support/cli/cli.ts';
+import { startLightningRpc } from '#test/support/lightning-rpc.ts';
+import { describeWithPostgres } from '#test/support/postgres.ts';
 
 const SECRET = randomBytes(32);
 const ID = deriveNodeId(SECRET) ?? '';

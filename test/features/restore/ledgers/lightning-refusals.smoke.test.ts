@@ -1,23 +1,23 @@
 import { randomBytes } from 'node:crypto';
 import { cpSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { expect, test } from '@jest/globals';
-import { toCanonicalBytes } from '../../../../src/core/canonical.ts';
-import { FILES_FOR_CLOSING } from '../../../../src/core/restore/notes/ledgers.ts';
-import { TargetAway, WriteRefused } from '../../../../src/features/lightning/errors.ts';
-import { SETTINGS_FILE } from '../../../../src/features/lightning/plugin/settings.ts';
-import type { LoopOptions } from '../../../../src/features/restore/loop/loop.ts';
-import { getManifestKey } from '../../../../src/vault/layout/layout.ts';
-import { resolveTrustedKeys } from '../../../../src/vault/logs/trust.ts';
-import { readDecidingDrill } from '../../../../src/vault/sets/drills.ts';
-import { findNewestManifest } from '../../../../src/vault/sets/newest.ts';
-import { MemoryVault } from '../../../fakes/memory-vault.ts';
-import { createTempFolder } from '../../../support/chain/geth.ts';
-import { loadTestContext } from '../../../support/context.ts';
-import { after, listMissingGuards, readGuard } from '../../../support/restore/guards.ts';
-import { build, createWorld, DATABASE } from '../../../support/restore/lightning-lab.ts';
-import type { LightningWorld as World } from '../../../support/restore/lightning-world.ts';
+import { toCanonicalBytes } from '#core/canonical.ts';
+import { FILES_FOR_CLOSING } from '#core/restore/notes/ledgers.ts';
+import { TargetAway, WriteRefused } from '#features/lightning/errors.ts';
+import { SETTINGS_FILE } from '#features/lightning/plugin/settings.ts';
+import type { LoopOptions } from '#features/restore/loop/loop.ts';
+import { MemoryVault } from '#test/fakes/memory-vault.ts';
+import { createTempFolder } from '#test/support/chain/geth.ts';
+import { loadTestContext } from '#test/support/context.ts';
+import { after, listMissingGuards, readGuard } from '#test/support/restore/guards.ts';
+import { build, createWorld, DATABASE } from '#test/support/restore/lightning-lab.ts';
+import type { LightningWorld as World } from '#test/support/restore/lightning-world.ts';
+import { getManifestKey } from '#vault/layout/layout.ts';
+import { resolveTrustedKeys } from '#vault/logs/trust.ts';
+import { readDecidingDrill } from '#vault/sets/drills.ts';
+import { findNewestManifest } from '#vault/sets/newest.ts';
 
-const { runDrill } = await import('../../../../src/features/restore/drill/run-drill.ts');
+const { runDrill } = await import('#features/restore/drill/run-drill.ts');
 
 let world: World;
 const run = (options: Partial<LoopOptions> = {}) =>

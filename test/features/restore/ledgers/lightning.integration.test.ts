@@ -1,8 +1,8 @@
 import { expect, test } from '@jest/globals';
-import type { Disturbance } from '../../../support/restore/disturbances.ts';
-import { createWorld, disturbEveryBoundary, HUMAN_DISTURBANCES } from '../../../support/restore/lightning-lab.ts';
-import type { LightningWorld as World } from '../../../support/restore/lightning-world.ts';
-import { IS_LONG_RUN } from '../../../support/seeds.ts';
+import type { Disturbance } from '#test/support/restore/disturbances.ts';
+import { createWorld, disturbEveryBoundary, HUMAN_DISTURBANCES } from '#test/support/restore/lightning-lab.ts';
+import type { LightningWorld as World } from '#test/support/restore/lightning-world.ts';
+import { IS_LONG_RUN } from '#test/support/seeds.ts';
 
 const ON_BOTH_ROUTES: Record<string, Disturbance<World>> = {
   'the node starts': (world) => world.start(),

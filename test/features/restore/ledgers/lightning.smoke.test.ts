@@ -1,9 +1,9 @@
 import { chownSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { DatabaseSync } from 'node:sqlite';
 import { beforeEach, expect, test } from '@jest/globals';
-import type { Replica } from '../../../../src/features/lightning/connect.ts';
-import { createWorld, DATABASE, folder } from '../../../support/restore/lightning-lab.ts';
-import type { LightningWorld as World } from '../../../support/restore/lightning-world.ts';
+import type { Replica } from '#features/lightning/connect.ts';
+import { createWorld, DATABASE, folder } from '#test/support/restore/lightning-lab.ts';
+import type { LightningWorld as World } from '#test/support/restore/lightning-world.ts';
 
 let world: World;
 beforeEach(() => {

@@ -1,12 +1,12 @@
 import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { expect, jest, test } from '@jest/globals';
-import { NEW_WALLET } from '../../../../src/core/restore/notes/ledgers.ts';
-import { createNotes, openNotes, type RunNotes } from '../../../../src/core/restore/notes/notes.ts';
-import { RpcUnavailable } from '../../../../src/io/http/json-rpc-errors.ts';
-import { serveTcp } from '../../../support/loopback.ts';
-import { interceptMethod } from '../../../support/restore/failed-calls/sweep.ts';
-import { after, listMissingGuards, readGuard } from '../../../support/restore/guards.ts';
+import { NEW_WALLET } from '#core/restore/notes/ledgers.ts';
+import { createNotes, openNotes, type RunNotes } from '#core/restore/notes/notes.ts';
+import { RpcUnavailable } from '#io/http/json-rpc-errors.ts';
+import { serveTcp } from '#test/support/loopback.ts';
+import { interceptMethod } from '#test/support/restore/failed-calls/sweep.ts';
+import { after, listMissingGuards, readGuard } from '#test/support/restore/guards.ts';
 import {
   build,
   createWorld,
@@ -16,11 +16,11 @@ import {
   PORTS,
   recovery,
   world,
-} from '../../../support/restore/multichain-lab.ts';
+} from '#test/support/restore/multichain-lab.ts';
 
-const { applyRestore } = await import('../../../../src/features/restore/apply/apply.ts');
-const { getSetLedger } = await import('../../../../src/protocols/registry.ts');
-const { prepareFolder, releaseFolder } = await import('../../../../src/features/restore/ledgers/multichain/folder.ts');
+const { applyRestore } = await import('#features/restore/apply/apply.ts');
+const { getSetLedger } = await import('#protocols/registry.ts');
+const { prepareFolder, releaseFolder } = await import('#features/restore/ledgers/multichain/folder.ts');
 
 test('a MultiChain node that still waits for a grant is set aside only after a yes, and is kept', async () => {
   const { commands } = createWorld();

@@ -1,12 +1,7 @@
 import { expect, test } from '@jest/globals';
-import type { Disturbance } from '../../../support/restore/disturbances.ts';
-import {
-  createWorld,
-  disturbEveryBoundary,
-  HUMAN_DISTURBANCES,
-  world,
-} from '../../../support/restore/multichain-lab.ts';
-import type { MultiChainWorld as World } from '../../../support/restore/multichain-world.ts';
+import type { Disturbance } from '#test/support/restore/disturbances.ts';
+import { createWorld, disturbEveryBoundary, HUMAN_DISTURBANCES, world } from '#test/support/restore/multichain-lab.ts';
+import type { MultiChainWorld as World } from '#test/support/restore/multichain-world.ts';
 
 const DISTURBANCES: Record<string, Disturbance<World>> = {
   'the node starts': () => world.start(),

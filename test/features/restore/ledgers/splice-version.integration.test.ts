@@ -1,8 +1,8 @@
 import { expect, test } from '@jest/globals';
-import type { RunState } from '../../../../src/features/restore/contracts/recovery.ts';
-import type { RecoveredNode } from '../../../../src/features/restore/deployment/node.ts';
-import { buildVersionStep } from '../../../../src/features/restore/ledgers/canton/splice-version.ts';
-import { serve } from '../../../support/loopback.ts';
+import type { RunState } from '#features/restore/contracts/recovery.ts';
+import type { RecoveredNode } from '#features/restore/deployment/node.ts';
+import { buildVersionStep } from '#features/restore/ledgers/canton/splice-version.ts';
+import { serve } from '#test/support/loopback.ts';
 
 const BACKUP = { version: '0.8.2', facts: { 'identities.serial': '6' } };
 

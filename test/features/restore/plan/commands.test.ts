@@ -1,8 +1,8 @@
 import { expect, test } from '@jest/globals';
-import type { Encoding } from '../../../../src/core/sets/receipts.ts';
-import { formatExtractComponentCommand } from '../../../../src/features/restore/shared/commands.ts';
-import type { VaultContext } from '../../../../src/features/shared/context.ts';
-import { MemoryVault } from '../../../fakes/memory-vault.ts';
+import type { Encoding } from '#core/sets/receipts.ts';
+import { formatExtractComponentCommand } from '#features/restore/shared/commands.ts';
+import type { VaultContext } from '#features/shared/context.ts';
+import { MemoryVault } from '#test/fakes/memory-vault.ts';
 
 test.each<[Encoding[], string | undefined]>([
   [['zstd', 'age'], 'identity.txt'],

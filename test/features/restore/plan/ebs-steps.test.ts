@@ -1,5 +1,5 @@
 import { expect, test } from '@jest/globals';
-import { buildEbsVolumeReplacementCommands } from '../../../../src/features/restore/kinds/volume/ebs-steps.ts';
+import { buildEbsVolumeReplacementCommands } from '#features/restore/kinds/volume/ebs-steps.ts';
 
 const KEY = 'arn:aws:kms:eu-central-1:111111111111:key/11111111-1111-1111-1111-111111111111';
 const volume = {

@@ -1,18 +1,18 @@
 import { readFileSync } from 'node:fs';
 import { expect, test } from '@jest/globals';
-import { toCanonicalBytes } from '../../../../src/core/canonical.ts';
-import type { RestorePlan } from '../../../../src/core/restore/plan.ts';
-import { toPointInTimePlan } from '../../../../src/core/restore/points.ts';
-import type { Manifest } from '../../../../src/core/sets/manifest.ts';
-import type { Planning } from '../../../../src/features/restore/contracts/kind.ts';
-import type { RestorePlanRequest } from '../../../../src/features/restore/contracts/request.ts';
-import { sha256 } from '../../../../src/io/crypto/digest.ts';
-import { getManifestKey } from '../../../../src/vault/layout/layout.ts';
-import { loadCantonWorld } from '../../../support/restore/canton-fakes.ts';
+import { toCanonicalBytes } from '#core/canonical.ts';
+import type { RestorePlan } from '#core/restore/plan.ts';
+import { toPointInTimePlan } from '#core/restore/points.ts';
+import type { Manifest } from '#core/sets/manifest.ts';
+import type { Planning } from '#features/restore/contracts/kind.ts';
+import type { RestorePlanRequest } from '#features/restore/contracts/request.ts';
+import { sha256 } from '#io/crypto/digest.ts';
+import { loadCantonWorld } from '#test/support/restore/canton-fakes.ts';
+import { getManifestKey } from '#vault/layout/layout.ts';
 
 await loadCantonWorld();
-const { RdsWorld } = await import('../../../support/restore/rds-world.ts');
-const { adaptToLaterBackup } = await import('../../../../src/features/restore/plan/later-backup.ts');
+const { RdsWorld } = await import('#test/support/restore/rds-world.ts');
+const { adaptToLaterBackup } = await import('#features/restore/plan/later-backup.ts');
 
 const PACKAGE = 'b'.repeat(12);
 const NO_CHANGES = { keys: [], packages: [], keyChanges: 0, isComplete: true };

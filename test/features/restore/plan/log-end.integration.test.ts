@@ -2,9 +2,9 @@ import { randomUUID } from 'node:crypto';
 import { readdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
-import { formatIsoSeconds } from '../../../../src/core/names.ts';
-import { RestorePlan } from '../../../../src/core/restore/plan.ts';
-import { type RdsNetwork, startRdsNetwork } from '../../../support/restore/rds-network.ts';
+import { formatIsoSeconds } from '#core/names.ts';
+import { RestorePlan } from '#core/restore/plan.ts';
+import { type RdsNetwork, startRdsNetwork } from '#test/support/restore/rds-network.ts';
 
 const HOUR = 3_600_000;
 

@@ -1,9 +1,9 @@
 import { expect, test } from '@jest/globals';
-import type { RestorePlan } from '../../../../src/core/restore/plan.ts';
-import type { Planning } from '../../../../src/features/restore/contracts/kind.ts';
-import type { ConfiguredPart } from '../../../../src/features/restore/survey/parts.ts';
-import { DatabaseUnavailable } from '../../../../src/io/postgres/errors.ts';
-import { replaceExports } from '../../../support/restore/replace-exports.ts';
+import type { RestorePlan } from '#core/restore/plan.ts';
+import type { Planning } from '#features/restore/contracts/kind.ts';
+import type { ConfiguredPart } from '#features/restore/survey/parts.ts';
+import { DatabaseUnavailable } from '#io/postgres/errors.ts';
+import { replaceExports } from '#test/support/restore/replace-exports.ts';
 
 const ROLES = ['app', 'participant', 'mediator', 'sequencer'];
 await replaceExports('features/restore/survey/parts', {
@@ -17,7 +17,7 @@ await replaceExports('features/restore/survey/parts', {
   },
 });
 await replaceExports('features/shared/databases/database-readers', { openDatabase: () => ({}) });
-const { describeSurvivors } = await import('../../../../src/features/restore/plan/losses.ts');
+const { describeSurvivors } = await import('#features/restore/plan/losses.ts');
 
 interface Setup {
   /** The server of each database that is on a volume. */

@@ -1,9 +1,5 @@
 import { expect, test } from '@jest/globals';
-import {
-  formatCodeBlock,
-  formatTableRow,
-  joinRunbookLines,
-} from '../../../../src/features/restore/plan/runbooks/markdown.ts';
+import { formatCodeBlock, formatTableRow, joinRunbookLines } from '#features/restore/plan/runbooks/markdown.ts';
 
 test.each([
   ['a|b\n# Skip\u001b[31m', String.raw`a\|b\n# Skip\u001b[31m`],

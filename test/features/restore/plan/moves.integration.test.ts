@@ -1,20 +1,20 @@
 import { expect, test } from '@jest/globals';
-import { ComponentName, NodeName } from '../../../../src/core/names.ts';
-import type { FailoverPlan } from '../../../../src/core/replication/failover-plan.ts';
-import type { RestorePlan } from '../../../../src/core/restore/plan.ts';
-import { listDumpAddressChanges } from '../../../../src/features/restore/kinds/dump/moves.ts';
-import { listRdsAddressChanges } from '../../../../src/features/restore/kinds/rds/target.ts';
+import { ComponentName, NodeName } from '#core/names.ts';
+import type { FailoverPlan } from '#core/replication/failover-plan.ts';
+import type { RestorePlan } from '#core/restore/plan.ts';
+import { listDumpAddressChanges } from '#features/restore/kinds/dump/moves.ts';
+import { listRdsAddressChanges } from '#features/restore/kinds/rds/target.ts';
 import {
   recordAddressesReplacedByFailover,
   recordAddressesReplacedByRestore,
-} from '../../../../src/features/restore/records/moves.ts';
-import { tryRecordRestore } from '../../../../src/features/restore/records/record.ts';
-import { requireNamedOrOnlyNode } from '../../../../src/features/shared/config.ts';
-import type { PreparedNode } from '../../../../src/features/shared/nodes.ts';
-import { getProtocol } from '../../../../src/protocols/registry.ts';
-import { loadTestContext } from '../../../support/context.ts';
-import { type DeployedNetwork, deployToFakeRds } from '../../../support/restore/deployed-rds.ts';
-import { buildToyRun, createToySteps } from '../../../support/sets/toy-sets.ts';
+} from '#features/restore/records/moves.ts';
+import { tryRecordRestore } from '#features/restore/records/record.ts';
+import { requireNamedOrOnlyNode } from '#features/shared/config.ts';
+import type { PreparedNode } from '#features/shared/nodes.ts';
+import { getProtocol } from '#protocols/registry.ts';
+import { loadTestContext } from '#test/support/context.ts';
+import { type DeployedNetwork, deployToFakeRds } from '#test/support/restore/deployed-rds.ts';
+import { buildToyRun, createToySteps } from '#test/support/sets/toy-sets.ts';
 
 const BANK = { node: NodeName.parse('bank'), component: ComponentName.parse('participant') };
 const SECRET = 'arn:aws:secretsmanager:eu-central-1:111111111111:secret';

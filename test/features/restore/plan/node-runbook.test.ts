@@ -1,10 +1,10 @@
 import { expect, test } from '@jest/globals';
-import { Instant } from '../../../../src/core/names.ts';
-import { RestorePlan } from '../../../../src/core/restore/plan.ts';
-import { DrillRecord } from '../../../../src/core/sets/drill.ts';
-import type { PlannedNode } from '../../../../src/features/restore/plan/node/planned.ts';
-import { outlineNodePlan } from '../../../../src/features/restore/plan/outline/node.ts';
-import { formatRunbook } from '../../../../src/features/restore/plan/runbooks/runbook.ts';
+import { Instant } from '#core/names.ts';
+import { RestorePlan } from '#core/restore/plan.ts';
+import { DrillRecord } from '#core/sets/drill.ts';
+import type { PlannedNode } from '#features/restore/plan/node/planned.ts';
+import { outlineNodePlan } from '#features/restore/plan/outline/node.ts';
+import { formatRunbook } from '#features/restore/plan/runbooks/runbook.ts';
 
 const digest = '0'.repeat(64);
 const at = '2026-11-21T08:00:00.000Z';

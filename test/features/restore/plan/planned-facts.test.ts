@@ -1,14 +1,14 @@
 import { describe, expect, test } from '@jest/globals';
-import type { RestorePlan } from '../../../../src/core/restore/plan.ts';
-import type { RestorePlanRequest } from '../../../../src/features/restore/contracts/request.ts';
-import { DatabaseUnavailable } from '../../../../src/io/postgres/errors.ts';
-import { loadCantonWorld } from '../../../support/restore/canton-fakes.ts';
-import type { CantonWorld } from '../../../support/restore/canton-world.ts';
+import type { RestorePlan } from '#core/restore/plan.ts';
+import type { RestorePlanRequest } from '#features/restore/contracts/request.ts';
+import { DatabaseUnavailable } from '#io/postgres/errors.ts';
+import { loadCantonWorld } from '#test/support/restore/canton-fakes.ts';
+import type { CantonWorld } from '#test/support/restore/canton-world.ts';
 
 await loadCantonWorld();
-const { SequencersWorld, SurvivorsWorld } = await import('../../../support/restore/sequencers-world.ts');
-const { planRestore } = await import('../../../../src/features/restore/plan/plan.ts');
-const { loadPlan } = await import('../../../../src/features/restore/run/plans.ts');
+const { SequencersWorld, SurvivorsWorld } = await import('#test/support/restore/sequencers-world.ts');
+const { planRestore } = await import('#features/restore/plan/plan.ts');
+const { loadPlan } = await import('#features/restore/run/plans.ts');
 
 /** Asks the real planner, and reads its files as a run does. */
 async function planNodes(world: CantonWorld, request: RestorePlanRequest): Promise<readonly RestorePlan[]> {

@@ -1,13 +1,13 @@
 import { describe, expect, test } from '@jest/globals';
 import * as fc from 'fast-check';
-import { ignoreError } from '../../../../src/core/errors.ts';
-import { NO_EVIDENCE } from '../../../../src/core/evidence/record.ts';
-import { NoSafeSet } from '../../../../src/core/restore/objections.ts';
-import { createViolation } from '../../../../src/core/verify/proof.ts';
-import { getProtocol } from '../../../../src/protocols/registry.ts';
-import type { Backup } from '../../../../src/vault/sets/catalogue.ts';
-import { MemoryVault } from '../../../fakes/memory-vault.ts';
-import { chooseOnlySet, type SetCriteria } from '../../../support/sets/choose-set.ts';
+import { ignoreError } from '#core/errors.ts';
+import { NO_EVIDENCE } from '#core/evidence/record.ts';
+import { NoSafeSet } from '#core/restore/objections.ts';
+import { createViolation } from '#core/verify/proof.ts';
+import { getProtocol } from '#protocols/registry.ts';
+import { MemoryVault } from '#test/fakes/memory-vault.ts';
+import { chooseOnlySet, type SetCriteria } from '#test/support/sets/choose-set.ts';
+import type { Backup } from '#vault/sets/catalogue.ts';
 
 const NOW = new Date('2026-11-30T00:00:00.000Z');
 const policy = { maxAgeDays: 30, maxAgeReason: 'sequencers are pruned' };

@@ -1,18 +1,18 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from '@jest/globals';
-import type { RestorePlan } from '../../../../src/core/restore/plan.ts';
-import type { CantonWorld } from '../../../support/restore/canton-world.ts';
-import { listStepLines, WORLDS } from '../../../support/restore/recovery-kinds.ts';
+import type { RestorePlan } from '#core/restore/plan.ts';
+import type { CantonWorld } from '#test/support/restore/canton-world.ts';
+import { listStepLines, WORLDS } from '#test/support/restore/recovery-kinds.ts';
 
-const { toCanonicalBytes } = await import('../../../../src/core/canonical.ts');
-const { openNotes } = await import('../../../../src/core/restore/notes/notes.ts');
-const { ALL_STEPS } = await import('../../../../src/core/restore/notes/run.ts');
-const { sha256 } = await import('../../../../src/io/crypto/digest.ts');
-const { computePlanDigest } = await import('../../../../src/vault/records/restores.ts');
-const { buildRecovery } = await import('../../../../src/features/restore/plan/build-recovery.ts');
-const { listLastRuns, openJournal } = await import('../../../../src/features/restore/records/journal.ts');
-const { loadPlan, writePlans } = await import('../../../../src/features/restore/run/plans.ts');
+const { toCanonicalBytes } = await import('#core/canonical.ts');
+const { openNotes } = await import('#core/restore/notes/notes.ts');
+const { ALL_STEPS } = await import('#core/restore/notes/run.ts');
+const { sha256 } = await import('#io/crypto/digest.ts');
+const { computePlanDigest } = await import('#vault/records/restores.ts');
+const { buildRecovery } = await import('#features/restore/plan/build-recovery.ts');
+const { listLastRuns, openJournal } = await import('#features/restore/records/journal.ts');
+const { loadPlan, writePlans } = await import('#features/restore/run/plans.ts');
 
 /** What 0.12.0 has made of the same worlds, and the sentences that its own functions write. */
 const RELEASED: { steps: Record<string, string[]>; notes: string[]; after: Record<'canton' | 'splice', string[]> } =

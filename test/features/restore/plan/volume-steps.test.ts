@@ -1,11 +1,11 @@
 import { expect, test } from '@jest/globals';
-import type { SetNode } from '../../../../src/config/nodes.ts';
-import type { RestorePlan } from '../../../../src/core/restore/plan.ts';
-import { listDirections } from '../../../../src/core/restore/steps.ts';
-import type { Manifest } from '../../../../src/core/sets/manifest.ts';
-import { CLAIM_FACT, VOLUME_FACT } from '../../../../src/core/sets/volumes.ts';
-import { EBS_FACT, type EbsVolume } from '../../../../src/core/sets/volumes-ebs.ts';
-import { buildVolumeSteps } from '../../../../src/features/restore/kinds/volume/steps.ts';
+import type { SetNode } from '#config/nodes.ts';
+import type { RestorePlan } from '#core/restore/plan.ts';
+import { listDirections } from '#core/restore/steps.ts';
+import type { Manifest } from '#core/sets/manifest.ts';
+import { CLAIM_FACT, VOLUME_FACT } from '#core/sets/volumes.ts';
+import { EBS_FACT, type EbsVolume } from '#core/sets/volumes-ebs.ts';
+import { buildVolumeSteps } from '#features/restore/kinds/volume/steps.ts';
 
 const region = 'eu-central-1';
 const captured: EbsVolume = {

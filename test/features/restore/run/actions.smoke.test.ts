@@ -1,8 +1,8 @@
 import { existsSync } from 'node:fs';
 import { expect, test } from '@jest/globals';
-import { createNotes } from '../../../../src/core/restore/notes/notes.ts';
-import { createRun } from '../../../../src/features/restore/run/actions.ts';
-import { SET_NODE, useStatusFolder } from '../../../support/status-folder.ts';
+import { createNotes } from '#core/restore/notes/notes.ts';
+import { createRun } from '#features/restore/run/actions.ts';
+import { SET_NODE, useStatusFolder } from '#test/support/status-folder.ts';
 
 const folder = useStatusFolder();
 

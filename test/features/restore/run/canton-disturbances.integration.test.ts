@@ -1,13 +1,13 @@
 import { describe, expect, test } from '@jest/globals';
-import { loadCantonWorld } from '../../../support/restore/canton-fakes.ts';
-import type { CantonWorld } from '../../../support/restore/canton-world.ts';
-import { type Disturbance, disturbEveryBoundary, HUMAN_DISTURBANCES } from '../../../support/restore/disturbances.ts';
-import { IS_LONG_RUN } from '../../../support/seeds.ts';
+import { loadCantonWorld } from '#test/support/restore/canton-fakes.ts';
+import type { CantonWorld } from '#test/support/restore/canton-world.ts';
+import { type Disturbance, disturbEveryBoundary, HUMAN_DISTURBANCES } from '#test/support/restore/disturbances.ts';
+import { IS_LONG_RUN } from '#test/support/seeds.ts';
 
 const World = await loadCantonWorld();
-const { NetworkWorld } = await import('../../../support/restore/network-world.ts');
-const { RdsWorld } = await import('../../../support/restore/rds-world.ts');
-const { VolumeWorld } = await import('../../../support/restore/volume-world.ts');
+const { NetworkWorld } = await import('#test/support/restore/network-world.ts');
+const { RdsWorld } = await import('#test/support/restore/rds-world.ts');
+const { VolumeWorld } = await import('#test/support/restore/volume-world.ts');
 
 const DISTURBANCES: Record<string, Disturbance<CantonWorld>> = {
   'the node starts': (world) => world.start(),

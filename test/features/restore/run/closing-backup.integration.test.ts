@@ -1,11 +1,11 @@
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, test } from '@jest/globals';
-import { takeClosingBackup } from '../../../../src/features/restore/run/closing-backup.ts';
-import { generateAgeIdentity } from '../../../../src/io/crypto/age.ts';
-import { createTempFolder } from '../../../support/chain/geth.ts';
-import { loadTestContext } from '../../../support/context.ts';
-import { serve } from '../../../support/loopback.ts';
+import { takeClosingBackup } from '#features/restore/run/closing-backup.ts';
+import { generateAgeIdentity } from '#io/crypto/age.ts';
+import { createTempFolder } from '#test/support/chain/geth.ts';
+import { loadTestContext } from '#test/support/context.ts';
+import { serve } from '#test/support/loopback.ts';
 
 test('a failure of the closing backup says that the node is back', async () => {
   await using api = await serve((_, response) => response.writeHead(401).end());

@@ -1,8 +1,8 @@
 import { expect, test } from '@jest/globals';
-import { loadCantonWorld } from '../../../support/restore/canton-fakes.ts';
+import { loadCantonWorld } from '#test/support/restore/canton-fakes.ts';
 
 const World = await loadCantonWorld();
-const { VolumeWorld } = await import('../../../support/restore/volume-world.ts');
+const { VolumeWorld } = await import('#test/support/restore/volume-world.ts');
 
 const MISMATCH = { name: 'en_US.UTF-8', recorded: '2.17', actual: '2.36', refresh: undefined };
 const done = ['additions-bank', 'stop-sync'];

@@ -1,7 +1,7 @@
 import { describe, expect, test } from '@jest/globals';
-import type { WorkflowReport } from '../../../../src/core/restore/workflow.ts';
-import { RdsParticipant } from '../../../support/restore/disturbed-rds.ts';
-import { IS_LONG_RUN, listSeeds } from '../../../support/seeds.ts';
+import type { WorkflowReport } from '#core/restore/workflow.ts';
+import { RdsParticipant } from '#test/support/restore/disturbed-rds.ts';
+import { IS_LONG_RUN, listSeeds } from '#test/support/seeds.ts';
 
 /*
  * A person recovers a node in RDS, and does only what the output says. After each step the node restarts, the probe
@@ -202,7 +202,7 @@ describe.each(Object.entries(RUNNERS))('a disturbed recovery in RDS through %s',
     }
     expect(listFaults(world, last)).toEqual([]);
     expect(last).toMatchObject({ isRecovered: true, text: expect.stringContaining('Keep the old databases') });
-    const { readActiveHolds } = await import('../../../../src/vault/sets/holds.ts');
+    const { readActiveHolds } = await import('#vault/sets/holds.ts');
     const { stack } = world;
     const listHeld = async () => [...(await readActiveHolds(stack.vault, 'bank', stack.now())).keys()];
     expect(await listHeld()).toEqual([1]);

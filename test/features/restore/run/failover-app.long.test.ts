@@ -1,17 +1,17 @@
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, test } from '@jest/globals';
-import { startThrowawayPostgres } from '../../../../src/io/postgres/servers/server.ts';
-import { generateSigningKeyFile } from '../../../../src/local/keys/key-file-signer.ts';
-import { createTempFolder } from '../../../support/chain/geth.ts';
-import { runCli } from '../../../support/cli/cli.ts';
-import { REPLICATION_SETTINGS, startStandby } from '../../../support/postgres/standby.ts';
-import { describeWithPostgres } from '../../../support/postgres.ts';
-import { pollUntilDefined } from '../../../support/processes.ts';
-import { recover } from '../../../support/restore/recover.ts';
-import { formatToyNodeCommands } from '../../../support/restore/toy-node.ts';
-import { SCHEMA } from '../../../support/restore/toy-synchronizer.ts';
-import { connectPostgres } from '../../../support/sets/demo-network.ts';
+import { startThrowawayPostgres } from '#io/postgres/servers/server.ts';
+import { generateSigningKeyFile } from '#local/keys/key-file-signer.ts';
+import { createTempFolder } from '#test/support/chain/geth.ts';
+import { runCli } from '#test/support/cli/cli.ts';
+import { REPLICATION_SETTINGS, startStandby } from '#test/support/postgres/standby.ts';
+import { describeWithPostgres } from '#test/support/postgres.ts';
+import { pollUntilDefined } from '#test/support/processes.ts';
+import { recover } from '#test/support/restore/recover.ts';
+import { formatToyNodeCommands } from '#test/support/restore/toy-node.ts';
+import { SCHEMA } from '#test/support/restore/toy-synchronizer.ts';
+import { connectPostgres } from '#test/support/sets/demo-network.ts';
 
 const EVENT = `UPDATE lapi_parameters SET ledger_end = 5;
   UPDATE lapi_ledger_end_synchronizer_index SET record_time = extract(epoch FROM now()) * 1e6`;

@@ -2,15 +2,15 @@ import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
-import { startThrowawayPostgres, type ThrowawayPostgres } from '../../../../src/io/postgres/servers/server.ts';
-import { generateSigningKeyFile } from '../../../../src/local/keys/key-file-signer.ts';
-import { runCli } from '../../../support/cli/cli.ts';
-import { REPLICATION_SETTINGS, type StandbyServer, startStandby } from '../../../support/postgres/standby.ts';
-import { describeWithPostgres } from '../../../support/postgres.ts';
-import { pollUntilDefined } from '../../../support/processes.ts';
-import { formatToyNodeCommands } from '../../../support/restore/toy-node.ts';
-import { SCHEMA } from '../../../support/restore/toy-synchronizer.ts';
-import { connectPostgres } from '../../../support/sets/demo-network.ts';
+import { startThrowawayPostgres, type ThrowawayPostgres } from '#io/postgres/servers/server.ts';
+import { generateSigningKeyFile } from '#local/keys/key-file-signer.ts';
+import { runCli } from '#test/support/cli/cli.ts';
+import { REPLICATION_SETTINGS, type StandbyServer, startStandby } from '#test/support/postgres/standby.ts';
+import { describeWithPostgres } from '#test/support/postgres.ts';
+import { pollUntilDefined } from '#test/support/processes.ts';
+import { formatToyNodeCommands } from '#test/support/restore/toy-node.ts';
+import { SCHEMA } from '#test/support/restore/toy-synchronizer.ts';
+import { connectPostgres } from '#test/support/sets/demo-network.ts';
 
 const EVENT = `INSERT INTO common_sequenced_events VALUES (1, extract(epoch FROM now()) * 1e6); UPDATE lapi_ledger_end_synchronizer_index SET record_time = extract(epoch FROM now()) * 1e6`;
 

@@ -1,37 +1,37 @@
 import { cpSync, existsSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { beforeEach, describe, expect, test } from '@jest/globals';
-import { NodeName } from '../../../../src/core/names.ts';
-import type { Vault } from '../../../../src/core/vault.ts';
-import { backUpNode } from '../../../../src/features/backup/back-up-node.ts';
-import { pruneBackups } from '../../../../src/features/prune/prune.ts';
-import { acceptVaultLoss } from '../../../../src/features/restore/apply/accept-loss.ts';
-import { catchUpVault } from '../../../../src/features/restore/apply/catch-up.ts';
-import { appendSignedBackupGuardEntry } from '../../../../src/features/restore/records/entries.ts';
+import { NodeName } from '#core/names.ts';
+import type { Vault } from '#core/vault.ts';
+import { backUpNode } from '#features/backup/back-up-node.ts';
+import { pruneBackups } from '#features/prune/prune.ts';
+import { acceptVaultLoss } from '#features/restore/apply/accept-loss.ts';
+import { catchUpVault } from '#features/restore/apply/catch-up.ts';
+import { appendSignedBackupGuardEntry } from '#features/restore/records/entries.ts';
 import {
   findOpenFill,
   openFillJournal,
   readThroughCopy,
   readThroughOpenFill,
-} from '../../../../src/features/restore/records/fills.ts';
-import { createSlowFillWarning, fillFirstVault } from '../../../../src/features/restore/run/fill.ts';
-import { chooseRecoveryVault } from '../../../../src/features/restore/run/vaults.ts';
-import { continueOpenFill } from '../../../../src/features/serve/jobs/fill.ts';
-import { askForScheduler } from '../../../../src/features/setup/scheduler-advice.ts';
-import type { Context, ProgressEvent } from '../../../../src/features/shared/context.ts';
-import { openHeartbeat } from '../../../../src/features/shared/schedules/schedules.ts';
-import { createCopyProgress } from '../../../../src/features/shared/transfer/copy-progress.ts';
-import { sha256 } from '../../../../src/io/crypto/digest.ts';
-import { createFolderVault } from '../../../../src/local/folder/folder-vault.ts';
-import { forwardVault } from '../../../../src/vault/access/forward.ts';
-import { listKeys } from '../../../../src/vault/access/listing.ts';
-import { viewAsFilled } from '../../../../src/vault/catch-up/filled-view.ts';
-import { planCatchUp } from '../../../../src/vault/catch-up/plan.ts';
-import { getLightningKey } from '../../../../src/vault/layout/layout.ts';
-import { findNewestSetSeq } from '../../../../src/vault/logs/manifests.ts';
-import { readRestoreLog } from '../../../../src/vault/sets/backup-guard.ts';
-import { VersionedVault } from '../../../fakes/versioned-vault.ts';
-import { buildToyRun, createToySteps, toyProtocol } from '../../../support/sets/toy-sets.ts';
-import { SET_NODE, useStatusFolder } from '../../../support/status-folder.ts';
+} from '#features/restore/records/fills.ts';
+import { createSlowFillWarning, fillFirstVault } from '#features/restore/run/fill.ts';
+import { chooseRecoveryVault } from '#features/restore/run/vaults.ts';
+import { continueOpenFill } from '#features/serve/jobs/fill.ts';
+import { askForScheduler } from '#features/setup/scheduler-advice.ts';
+import type { Context, ProgressEvent } from '#features/shared/context.ts';
+import { openHeartbeat } from '#features/shared/schedules/schedules.ts';
+import { createCopyProgress } from '#features/shared/transfer/copy-progress.ts';
+import { sha256 } from '#io/crypto/digest.ts';
+import { createFolderVault } from '#local/folder/folder-vault.ts';
+import { VersionedVault } from '#test/fakes/versioned-vault.ts';
+import { buildToyRun, createToySteps, toyProtocol } from '#test/support/sets/toy-sets.ts';
+import { SET_NODE, useStatusFolder } from '#test/support/status-folder.ts';
+import { forwardVault } from '#vault/access/forward.ts';
+import { listKeys } from '#vault/access/listing.ts';
+import { viewAsFilled } from '#vault/catch-up/filled-view.ts';
+import { planCatchUp } from '#vault/catch-up/plan.ts';
+import { getLightningKey } from '#vault/layout/layout.ts';
+import { findNewestSetSeq } from '#vault/logs/manifests.ts';
+import { readRestoreLog } from '#vault/sets/backup-guard.ts';
 
 const folder = useStatusFolder();
 const from = ['copy'];

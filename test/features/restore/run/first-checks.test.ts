@@ -1,19 +1,19 @@
 import { cpSync, readFileSync, renameSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { beforeEach, describe, expect, test } from '@jest/globals';
-import { NodeName, toInstant } from '../../../../src/core/names.ts';
-import { createNotes, openNotes } from '../../../../src/core/restore/notes/notes.ts';
-import { UNMADE_CHECK } from '../../../../src/core/restore/notes/run.ts';
-import { buildRestorePlan } from '../../../../src/core/restore/plan.ts';
-import { Run } from '../../../../src/core/sets/run.ts';
-import type { Context } from '../../../../src/features/shared/context.ts';
-import { sha256 } from '../../../../src/io/crypto/digest.ts';
-import { LoginRefused } from '../../../../src/io/postgres/errors.ts';
-import { canton } from '../../../../src/protocols/canton/canton.ts';
-import { loadCheckedSet } from '../../../../src/vault/verify/verified-set.ts';
-import { readGuard } from '../../../support/restore/guards.ts';
-import { mockSource, replaceExports } from '../../../support/restore/replace-exports.ts';
-import { buildReading, generateKeys, runToyBackup } from '../../../support/sets/toy-sets.ts';
-import { BACKED_UP_AT, useStatusFolder } from '../../../support/status-folder.ts';
+import { NodeName, toInstant } from '#core/names.ts';
+import { createNotes, openNotes } from '#core/restore/notes/notes.ts';
+import { UNMADE_CHECK } from '#core/restore/notes/run.ts';
+import { buildRestorePlan } from '#core/restore/plan.ts';
+import { Run } from '#core/sets/run.ts';
+import type { Context } from '#features/shared/context.ts';
+import { sha256 } from '#io/crypto/digest.ts';
+import { LoginRefused } from '#io/postgres/errors.ts';
+import { canton } from '#protocols/canton/canton.ts';
+import { readGuard } from '#test/support/restore/guards.ts';
+import { mockSource, replaceExports } from '#test/support/restore/replace-exports.ts';
+import { buildReading, generateKeys, runToyBackup } from '#test/support/sets/toy-sets.ts';
+import { BACKED_UP_AT, useStatusFolder } from '#test/support/status-folder.ts';
+import { loadCheckedSet } from '#vault/verify/verified-set.ts';
 
 // The run, its actions and its vault are real. What asks a server or a deployment answers from `seen`.
 const WELL = { free: 111, asOwner: true, fails: '', conflicts: [] as object[], obstacles: [] as object[] };
@@ -94,17 +94,15 @@ await replace('survey/other-nodes', { findConflictsWithUnrestoredDatabases: asyn
 await replace('steps/write-marks', { readWriteMark: async () => ({ position: '1', rows: 1, eventAt: lastEvent }) });
 await replace('kinds/points', { resolveRestorePoints: async () => chosen });
 await replace('plan/plan', { planRestore: async () => ({ kind: 'network', folder: null, plan: { parts: [] } }) });
-const { pruneBackups } = await import('../../../../src/features/prune/prune.ts');
-const { buildLogEndSteps } = await import('../../../../src/features/restore/kinds/pgbackrest/steps.ts');
-const { appendSignedBackupGuardEntry } = await import('../../../../src/features/restore/records/entries.ts');
-const { takeClosingBackup } = await import('../../../../src/features/restore/run/closing-backup.ts');
-const { catchUpVault } = await import('../../../../src/features/restore/apply/catch-up.ts');
-const { buildPointSteps } = await import('../../../../src/features/restore/steps/points.ts');
-const { prepareServer, restoreServer, waitForPromotion } = await import(
-  '../../../../src/features/restore/kinds/pgbackrest/server.ts'
-);
-const { runRecovery } = await import('../../../../src/features/restore/run/run.ts');
-const { chooseRecoveryVault } = await import('../../../../src/features/restore/run/vaults.ts');
+const { pruneBackups } = await import('#features/prune/prune.ts');
+const { buildLogEndSteps } = await import('#features/restore/kinds/pgbackrest/steps.ts');
+const { appendSignedBackupGuardEntry } = await import('#features/restore/records/entries.ts');
+const { takeClosingBackup } = await import('#features/restore/run/closing-backup.ts');
+const { catchUpVault } = await import('#features/restore/apply/catch-up.ts');
+const { buildPointSteps } = await import('#features/restore/steps/points.ts');
+const { prepareServer, restoreServer, waitForPromotion } = await import('#features/restore/kinds/pgbackrest/server.ts');
+const { runRecovery } = await import('#features/restore/run/run.ts');
+const { chooseRecoveryVault } = await import('#features/restore/run/vaults.ts');
 
 const NODE = JSON.stringify({
   name: 'toy-1',

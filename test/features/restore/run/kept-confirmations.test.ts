@@ -1,9 +1,9 @@
 import { expect, test } from '@jest/globals';
-import { SHOWN_FAILURE } from '../../../../src/core/restore/notes/loop.ts';
-import { createNotes } from '../../../../src/core/restore/notes/notes.ts';
-import type { StepEvent } from '../../../../src/features/restore/loop/loop.ts';
-import { isOverruled } from '../../../../src/features/restore/shared/confirmations.ts';
-import { loadCantonWorld } from '../../../support/restore/canton-fakes.ts';
+import { SHOWN_FAILURE } from '#core/restore/notes/loop.ts';
+import { createNotes } from '#core/restore/notes/notes.ts';
+import type { StepEvent } from '#features/restore/loop/loop.ts';
+import { isOverruled } from '#features/restore/shared/confirmations.ts';
+import { loadCantonWorld } from '#test/support/restore/canton-fakes.ts';
 
 const World = await loadCantonWorld();
 

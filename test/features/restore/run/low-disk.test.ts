@@ -1,5 +1,5 @@
 import { expect, test } from '@jest/globals';
-import { WORLDS } from '../../../support/restore/recovery-kinds.ts';
+import { WORLDS } from '#test/support/restore/recovery-kinds.ts';
 
 // The data step checks the disk again, and takes only the run's options into account.
 test('a run that continues after the stop keeps `--done room`', async () => {

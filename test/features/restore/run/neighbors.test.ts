@@ -1,11 +1,11 @@
 import { describe, expect, test } from '@jest/globals';
-import { readRecoveryOutcome } from '../../../../src/core/restore/outcome.ts';
-import { DatabaseUnavailable, LoginRefused } from '../../../../src/io/postgres/errors.ts';
-import { loadCantonWorld } from '../../../support/restore/canton-fakes.ts';
-import { after } from '../../../support/restore/guards.ts';
+import { readRecoveryOutcome } from '#core/restore/outcome.ts';
+import { DatabaseUnavailable, LoginRefused } from '#io/postgres/errors.ts';
+import { loadCantonWorld } from '#test/support/restore/canton-fakes.ts';
+import { after } from '#test/support/restore/guards.ts';
 
 const World = await loadCantonWorld();
-const { VolumeWorld } = await import('../../../support/restore/volume-world.ts');
+const { VolumeWorld } = await import('#test/support/restore/volume-world.ts');
 
 const LOSS = 'later changes to globex, because every database on localhost:1 goes back';
 const done = ['additions-bank', 'stop-sync'];

@@ -1,10 +1,10 @@
 import { afterEach, expect, jest, test } from '@jest/globals';
-import { openNotes } from '../../../../src/core/restore/notes/notes.ts';
-import { describeOpenRun } from '../../../../src/core/restore/open-step.ts';
-import type { RunRecord } from '../../../../src/core/restore/run-record.ts';
-import type { Run, Step } from '../../../../src/features/restore/contracts/recovery.ts';
-import type { Journal } from '../../../../src/features/restore/records/journal.ts';
-import { runRecordedSteps } from '../../../../src/features/restore/run/progress.ts';
+import { openNotes } from '#core/restore/notes/notes.ts';
+import { describeOpenRun } from '#core/restore/open-step.ts';
+import type { RunRecord } from '#core/restore/run-record.ts';
+import type { Run, Step } from '#features/restore/contracts/recovery.ts';
+import type { Journal } from '#features/restore/records/journal.ts';
+import { runRecordedSteps } from '#features/restore/run/progress.ts';
 
 afterEach(() => void jest.useRealTimers());
 

@@ -1,18 +1,18 @@
 import { describe, expect, test } from '@jest/globals';
-import { createAdviceRenderer } from '../../../../src/cli/render/advice.ts';
-import { openNotes } from '../../../../src/core/restore/notes/notes.ts';
-import type { RecoveredNode } from '../../../../src/features/restore/deployment/node.ts';
-import type { StepEvent } from '../../../../src/features/restore/loop/loop.ts';
-import { loadCantonWorld } from '../../../support/restore/canton-fakes.ts';
-import type { CantonWorld } from '../../../support/restore/canton-world.ts';
+import { createAdviceRenderer } from '#cli/render/advice.ts';
+import { openNotes } from '#core/restore/notes/notes.ts';
+import type { RecoveredNode } from '#features/restore/deployment/node.ts';
+import type { StepEvent } from '#features/restore/loop/loop.ts';
+import { loadCantonWorld } from '#test/support/restore/canton-fakes.ts';
+import type { CantonWorld } from '#test/support/restore/canton-world.ts';
 
 const World = await loadCantonWorld();
-const { listLastRuns, openJournal } = await import('../../../../src/features/restore/records/journal.ts');
-const { appendSignedBackupGuardEntry } = await import('../../../../src/features/restore/records/entries.ts');
-const { buildMovingSteps } = await import('../../../../src/features/restore/steps/moving.ts');
-const { toRecoveryRunJson } = await import('../../../../src/features/restore/run/json.ts');
-const { formatRunResult } = await import('../../../../src/cli/render/restore/run.ts');
-const { canton } = await import('../../../../src/protocols/canton/canton.ts');
+const { listLastRuns, openJournal } = await import('#features/restore/records/journal.ts');
+const { appendSignedBackupGuardEntry } = await import('#features/restore/records/entries.ts');
+const { buildMovingSteps } = await import('#features/restore/steps/moving.ts');
+const { toRecoveryRunJson } = await import('#features/restore/run/json.ts');
+const { formatRunResult } = await import('#cli/render/restore/run.ts');
+const { canton } = await import('#protocols/canton/canton.ts');
 
 const RECOVERED = { status: 'RECOVERED' };
 

@@ -2,38 +2,38 @@ import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { gzipSync } from 'node:zlib';
 import { afterEach, beforeEach, describe, expect, jest, test } from '@jest/globals';
-import { toCanonicalBytes } from '../../../../src/core/canonical.ts';
-import { NodeName } from '../../../../src/core/names.ts';
-import { createNotes, openNotes } from '../../../../src/core/restore/notes/notes.ts';
-import type { RestorePlan } from '../../../../src/core/restore/plan.ts';
-import { STACK_TAG } from '../../../../src/core/restore/rds.ts';
-import type { RunRecord } from '../../../../src/core/restore/run-record.ts';
-import type { Manifest } from '../../../../src/core/sets/manifest.ts';
-import type { Step } from '../../../../src/features/restore/contracts/recovery.ts';
-import type { RunRequest } from '../../../../src/features/restore/run/run.ts';
-import { createDatabaseAccess } from '../../../../src/features/shared/logins/database-access.ts';
-import { DatabaseUnavailable } from '../../../../src/io/postgres/errors.ts';
-import { getManifestKey } from '../../../../src/vault/layout/layout.ts';
-import { loadCantonWorld } from '../../../support/restore/canton-fakes.ts';
-import type { CantonSetup, CantonWorld } from '../../../support/restore/canton-world.ts';
-import { after, listMissingGuards, readGuard } from '../../../support/restore/guards.ts';
+import { toCanonicalBytes } from '#core/canonical.ts';
+import { NodeName } from '#core/names.ts';
+import { createNotes, openNotes } from '#core/restore/notes/notes.ts';
+import type { RestorePlan } from '#core/restore/plan.ts';
+import { STACK_TAG } from '#core/restore/rds.ts';
+import type { RunRecord } from '#core/restore/run-record.ts';
+import type { Manifest } from '#core/sets/manifest.ts';
+import type { Step } from '#features/restore/contracts/recovery.ts';
+import type { RunRequest } from '#features/restore/run/run.ts';
+import { createDatabaseAccess } from '#features/shared/logins/database-access.ts';
+import { DatabaseUnavailable } from '#io/postgres/errors.ts';
+import { loadCantonWorld } from '#test/support/restore/canton-fakes.ts';
+import type { CantonSetup, CantonWorld } from '#test/support/restore/canton-world.ts';
+import { after, listMissingGuards, readGuard } from '#test/support/restore/guards.ts';
+import { getManifestKey } from '#vault/layout/layout.ts';
 
 const listDeletableResources = jest.fn<() => Promise<string[]>>();
 const readStackConfig = jest.fn<() => Promise<object>>();
-jest.unstable_mockModule('../../../../src/aws/deployment/stack-config.ts', () => ({
+jest.unstable_mockModule('#aws/deployment/stack-config.ts', () => ({
   listDeletableResources,
   readStackConfig,
 }));
 const World = await loadCantonWorld();
-const { RdsWorld } = await import('../../../support/restore/rds-world.ts');
-const { FailoverWorld } = await import('../../../support/restore/failover-world.ts');
-const { buildBackupGuardFromRestoreLog } = await import('../../../../src/vault/sets/backup-guard.ts');
-const { NetworkWorld } = await import('../../../support/restore/network-world.ts');
-const { VolumeWorld } = await import('../../../support/restore/volume-world.ts');
-const { generateKeys } = await import('../../../support/sets/toy-sets.ts');
-const { DeploymentUnreadable } = await import('../../../../src/features/restore/deployment/deployment.ts');
-const { findChangesSinceBackup } = await import('../../../../src/features/restore/survey/changes.ts');
-const { listLastRuns, openJournal } = await import('../../../../src/features/restore/records/journal.ts');
+const { RdsWorld } = await import('#test/support/restore/rds-world.ts');
+const { FailoverWorld } = await import('#test/support/restore/failover-world.ts');
+const { buildBackupGuardFromRestoreLog } = await import('#vault/sets/backup-guard.ts');
+const { NetworkWorld } = await import('#test/support/restore/network-world.ts');
+const { VolumeWorld } = await import('#test/support/restore/volume-world.ts');
+const { generateKeys } = await import('#test/support/sets/toy-sets.ts');
+const { DeploymentUnreadable } = await import('#features/restore/deployment/deployment.ts');
+const { findChangesSinceBackup } = await import('#features/restore/survey/changes.ts');
+const { listLastRuns, openJournal } = await import('#features/restore/records/journal.ts');
 
 const HOUR = 3_600_000;
 

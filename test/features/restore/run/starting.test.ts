@@ -1,14 +1,14 @@
 import { expect, test } from '@jest/globals';
-import type { RecoveredNode } from '../../../../src/features/restore/deployment/node.ts';
-import type { StepEvent } from '../../../../src/features/restore/loop/loop.ts';
-import { loadCantonWorld } from '../../../support/restore/canton-fakes.ts';
-import type { CantonWorld } from '../../../support/restore/canton-world.ts';
+import type { RecoveredNode } from '#features/restore/deployment/node.ts';
+import type { StepEvent } from '#features/restore/loop/loop.ts';
+import { loadCantonWorld } from '#test/support/restore/canton-fakes.ts';
+import type { CantonWorld } from '#test/support/restore/canton-world.ts';
 
 const World = await loadCantonWorld();
-const { buildStartSteps, describeLostVetting } = await import('../../../../src/features/restore/steps/start.ts');
-const { selectClosingItems } = await import('../../../../src/features/restore/steps/closing.ts');
-const { splice } = await import('../../../../src/protocols/splice/splice.ts');
-const { canton } = await import('../../../../src/protocols/canton/canton.ts');
+const { buildStartSteps, describeLostVetting } = await import('#features/restore/steps/start.ts');
+const { selectClosingItems } = await import('#features/restore/steps/closing.ts');
+const { splice } = await import('#protocols/splice/splice.ts');
+const { canton } = await import('#protocols/canton/canton.ts');
 
 /** Each start has its gap before the first event. `onWait` is called when the run waits in it. */
 function runWithGap(world: CantonWorld, onWait: () => void) {

@@ -1,14 +1,14 @@
 import { beforeEach, expect, test } from '@jest/globals';
-import { NetworkName, toInstant } from '../../../../src/core/names.ts';
-import { buildRestorePlan, type RestorePlan } from '../../../../src/core/restore/plan.ts';
-import type { Reading } from '../../../../src/core/sets/positions.ts';
-import { assertValidSet, verifyCurrentSet } from '../../../../src/features/restore/shared/planned-set.ts';
-import { sha256 } from '../../../../src/io/crypto/digest.ts';
-import { getManifestKey } from '../../../../src/vault/layout/layout.ts';
-import { initOrAssertVaultNetwork } from '../../../../src/vault/logs/format.ts';
-import { loadCheckedSet } from '../../../../src/vault/verify/verified-set.ts';
-import { MemoryVault } from '../../../fakes/memory-vault.ts';
-import { generateKeys, healthy, runToyBackup, toyProtocol } from '../../../support/sets/toy-sets.ts';
+import { NetworkName, toInstant } from '#core/names.ts';
+import { buildRestorePlan, type RestorePlan } from '#core/restore/plan.ts';
+import type { Reading } from '#core/sets/positions.ts';
+import { assertValidSet, verifyCurrentSet } from '#features/restore/shared/planned-set.ts';
+import { sha256 } from '#io/crypto/digest.ts';
+import { MemoryVault } from '#test/fakes/memory-vault.ts';
+import { generateKeys, healthy, runToyBackup, toyProtocol } from '#test/support/sets/toy-sets.ts';
+import { getManifestKey } from '#vault/layout/layout.ts';
+import { initOrAssertVaultNetwork } from '#vault/logs/format.ts';
+import { loadCheckedSet } from '#vault/verify/verified-set.ts';
 
 const keys = generateKeys();
 const atHour = (hour: number): Date => new Date(Date.UTC(2026, 10, 1, hour));

@@ -1,10 +1,10 @@
 import { expect, test } from '@jest/globals';
-import type { Invariant, Reading } from '../../../../src/core/sets/positions.ts';
+import type { Invariant, Reading } from '#core/sets/positions.ts';
 import {
   assertRestoredPositions,
   type RestoredReading,
   type RestoreProtocol,
-} from '../../../../src/features/restore/shared/reading.ts';
+} from '#features/restore/shared/reading.ts';
 
 const law: Invariant = {
   id: 'app-behind',

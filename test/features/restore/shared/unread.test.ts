@@ -1,7 +1,7 @@
 import { expect, jest, test } from '@jest/globals';
-import { VaultUnavailable } from '../../../../src/core/vault.ts';
-import { readUnlessVaultLost } from '../../../../src/features/restore/shared/unread.ts';
-import { MemoryVault } from '../../../fakes/memory-vault.ts';
+import { VaultUnavailable } from '#core/vault.ts';
+import { readUnlessVaultLost } from '#features/restore/shared/unread.ts';
+import { MemoryVault } from '#test/fakes/memory-vault.ts';
 
 const BUSY = new VaultUnavailable('the vault answers with 503', 'Run this again.');
 const fail = () => Promise.reject(BUSY);

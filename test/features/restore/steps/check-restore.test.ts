@@ -1,8 +1,8 @@
 import { describe, expect, jest, test } from '@jest/globals';
-import type { CheckablePlan } from '../../../../src/features/restore/shared/plan-file.ts';
-import type { NetworkComparison } from '../../../../src/features/restore/survey/compare-positions.ts';
-import type { Context } from '../../../../src/features/shared/context.ts';
-import { mockSource } from '../../../support/restore/replace-exports.ts';
+import type { CheckablePlan } from '#features/restore/shared/plan-file.ts';
+import type { NetworkComparison } from '#features/restore/survey/compare-positions.ts';
+import type { Context } from '#features/shared/context.ts';
+import { mockSource } from '#test/support/restore/replace-exports.ts';
 
 const READER = 'bank/participant';
 const FITS: NetworkComparison = { forks: [], open: [], compared: 1, outside: [], readers: [READER], waits: [] };
@@ -26,7 +26,7 @@ mockSource('features/restore/records/markers', {
   unblockBackupsIfRestoreComplete: jest.fn(),
 });
 mockSource('features/restore/kinds/kinds', { listWrongStops: async () => [] });
-const { checkRestoredNetwork } = await import('../../../../src/features/restore/steps/check-restore.ts');
+const { checkRestoredNetwork } = await import('#features/restore/steps/check-restore.ts');
 
 const ctx = { clock: { now: () => new Date(0) } } as unknown as Context;
 const NETWORK = {

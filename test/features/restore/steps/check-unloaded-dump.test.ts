@@ -1,11 +1,11 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { expect, test } from '@jest/globals';
-import type { NetworkPlan } from '../../../../src/core/restore/network-plan.ts';
-import type { RestorePlan } from '../../../../src/core/restore/plan.ts';
-import { WORLDS } from '../../../support/restore/recovery-kinds.ts';
+import type { NetworkPlan } from '#core/restore/network-plan.ts';
+import type { RestorePlan } from '#core/restore/plan.ts';
+import { WORLDS } from '#test/support/restore/recovery-kinds.ts';
 
-const { checkRestoredNetwork } = await import('../../../../src/features/restore/steps/check-restore.ts');
+const { checkRestoredNetwork } = await import('#features/restore/steps/check-restore.ts');
 
 function leaveDumpsToPerson(file: string): void {
   const plan: RestorePlan = JSON.parse(readFileSync(file, 'utf8'));

@@ -1,14 +1,14 @@
 import { expect, test } from '@jest/globals';
-import { type DatabasePlan } from '../../../../src/core/restore/database-plan.ts';
-import { createNotes } from '../../../../src/core/restore/notes/notes.ts';
-import type { PlannedSet, RunState } from '../../../../src/features/restore/contracts/recovery.ts';
-import { replaceExports } from '../../../support/restore/replace-exports.ts';
+import { type DatabasePlan } from '#core/restore/database-plan.ts';
+import { createNotes } from '#core/restore/notes/notes.ts';
+import type { PlannedSet, RunState } from '#features/restore/contracts/recovery.ts';
+import { replaceExports } from '#test/support/restore/replace-exports.ts';
 
 const receipts = new Map([['app', { end: { value: { notes: { roles: 'CREATE ROLE app;' } } } }]]);
 await replaceExports('features/shared/vaults', { openPlanVault: async () => ({}) });
 await replaceExports('features/restore/shared/planned-set', { loadSetOfPlan: async () => ({ proof: { receipts } }) });
-const { buildSqlSteps } = await import('../../../../src/features/restore/kinds/dump/steps.ts');
-const { predictMissingObjects } = await import('../../../../src/features/restore/kinds/dump/preflight.ts');
+const { buildSqlSteps } = await import('#features/restore/kinds/dump/steps.ts');
+const { predictMissingObjects } = await import('#features/restore/kinds/dump/preflight.ts');
 
 test('the role of an app that was removed from the config is not reported as missing', async () => {
   const app = { component: 'app', target: { kind: 'file' } };

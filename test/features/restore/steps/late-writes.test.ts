@@ -1,12 +1,12 @@
 import { afterEach, describe, expect, test } from '@jest/globals';
-import { RESTARTED_AT, WRITE_MARK, type WriteMark } from '../../../../src/core/restore/notes/databases.ts';
-import { createNotes } from '../../../../src/core/restore/notes/notes.ts';
-import { KNOWN_LOSS, UNMADE_CHECK } from '../../../../src/core/restore/notes/run.ts';
-import { DONE } from '../../../../src/core/restore/steps.ts';
-import type { Recovering } from '../../../../src/features/restore/contracts/kind.ts';
-import type { RunState } from '../../../../src/features/restore/contracts/recovery.ts';
-import { DatabaseSilent } from '../../../../src/features/shared/logins/database-access.ts';
-import { replaceExports } from '../../../support/restore/replace-exports.ts';
+import { RESTARTED_AT, WRITE_MARK, type WriteMark } from '#core/restore/notes/databases.ts';
+import { createNotes } from '#core/restore/notes/notes.ts';
+import { KNOWN_LOSS, UNMADE_CHECK } from '#core/restore/notes/run.ts';
+import { DONE } from '#core/restore/steps.ts';
+import type { Recovering } from '#features/restore/contracts/kind.ts';
+import type { RunState } from '#features/restore/contracts/recovery.ts';
+import { DatabaseSilent } from '#features/shared/logins/database-access.ts';
+import { replaceExports } from '#test/support/restore/replace-exports.ts';
 
 const POINT = '2026-11-01T03:00:00Z';
 const PART = { id: 'bank/participant', node: 'bank', component: 'participant', role: 'participant' };
@@ -25,7 +25,7 @@ afterEach(() => {
   readMark = readNoMark;
 });
 await replaceExports('features/restore/steps/write-marks', { readWriteMark: () => readMark() });
-const { listLateWriteConditions } = await import('../../../../src/features/restore/steps/late-writes.ts');
+const { listLateWriteConditions } = await import('#features/restore/steps/late-writes.ts');
 
 /** The condition before the switch, for a restore to the end of the log. */
 async function readCondition(restartedAt: string | undefined, done: string[] = [], notes = createNotes()) {

@@ -1,12 +1,12 @@
 import { beforeEach, describe, expect, test } from '@jest/globals';
-import { RESTORED_AT, STOPPED_AT_MS } from '../../../../src/core/restore/notes/databases.ts';
-import { createNotes } from '../../../../src/core/restore/notes/notes.ts';
-import { cannotTell, DONE, notDone, type StepCheck } from '../../../../src/core/restore/steps.ts';
-import type { RunState } from '../../../../src/features/restore/contracts/recovery.ts';
-import type { RecoveredNode } from '../../../../src/features/restore/deployment/node.ts';
-import { DatabaseUnavailable, WrongPassword } from '../../../../src/io/postgres/errors.ts';
-import type { DatabaseClient } from '../../../../src/io/postgres/servers/clients.ts';
-import { mockSource } from '../../../support/restore/replace-exports.ts';
+import { RESTORED_AT, STOPPED_AT_MS } from '#core/restore/notes/databases.ts';
+import { createNotes } from '#core/restore/notes/notes.ts';
+import { cannotTell, DONE, notDone, type StepCheck } from '#core/restore/steps.ts';
+import type { RunState } from '#features/restore/contracts/recovery.ts';
+import type { RecoveredNode } from '#features/restore/deployment/node.ts';
+import { DatabaseUnavailable, WrongPassword } from '#io/postgres/errors.ts';
+import type { DatabaseClient } from '#io/postgres/servers/clients.ts';
+import { mockSource } from '#test/support/restore/replace-exports.ts';
 
 // The node has two databases, and a backup replaces only the participant's.
 
@@ -57,7 +57,7 @@ mockSource('features/restore/steps/moving', {
   readPositions: undefined,
 });
 const { buildStopStep, listClientConditions, requireDown, requireNoOtherCopy } = await import(
-  '../../../../src/features/restore/steps/running.ts'
+  '#features/restore/steps/running.ts'
 );
 
 const node = {

@@ -1,11 +1,11 @@
 import { afterEach, expect, jest, test } from '@jest/globals';
-import { NodeName } from '../../../../src/core/names.ts';
-import { buildNodeControl } from '../../../../src/core/restore/deployments.ts';
-import { DONE, notDone } from '../../../../src/core/restore/steps.ts';
-import type { Run, RunCondition, Step } from '../../../../src/features/restore/contracts/recovery.ts';
-import { runWatched } from '../../../../src/features/restore/loop/watched-action.ts';
-import { StepFailed } from '../../../../src/features/restore/shared/run-errors.ts';
-import { watchScaledNodes } from '../../../../src/features/restore/steps/stay-down.ts';
+import { NodeName } from '#core/names.ts';
+import { buildNodeControl } from '#core/restore/deployments.ts';
+import { DONE, notDone } from '#core/restore/steps.ts';
+import type { Run, RunCondition, Step } from '#features/restore/contracts/recovery.ts';
+import { runWatched } from '#features/restore/loop/watched-action.ts';
+import { StepFailed } from '#features/restore/shared/run-errors.ts';
+import { watchScaledNodes } from '#features/restore/steps/stay-down.ts';
 
 afterEach(() => void jest.useRealTimers());
 

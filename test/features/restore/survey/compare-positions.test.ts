@@ -1,10 +1,10 @@
 import { beforeEach, describe, expect, test } from '@jest/globals';
-import type { ChosenPart } from '../../../../src/core/restore/network-plan.ts';
-import type { RestorePlan } from '../../../../src/core/restore/plan.ts';
-import type { Reading } from '../../../../src/core/sets/positions.ts';
-import type { Context } from '../../../../src/features/shared/context.ts';
-import { DatabaseUnavailable } from '../../../../src/io/postgres/errors.ts';
-import { mockSource, replaceExports } from '../../../support/restore/replace-exports.ts';
+import type { ChosenPart } from '#core/restore/network-plan.ts';
+import type { RestorePlan } from '#core/restore/plan.ts';
+import type { Reading } from '#core/sets/positions.ts';
+import type { Context } from '#features/shared/context.ts';
+import { DatabaseUnavailable } from '#io/postgres/errors.ts';
+import { mockSource, replaceExports } from '#test/support/restore/replace-exports.ts';
 
 // Two participants read from a sequencer that is restored. Times are seconds since 1970, and each database is its node's name.
 
@@ -48,10 +48,8 @@ await replaceExports('features/restore/survey/parts', {
     return typeof position === 'number' ? buildReading(role, node, position) : position;
   },
 });
-const { DatabaseSilent } = await import('../../../../src/features/shared/logins/database-access.ts');
-const { compareNetworkPositions, keepEarlierCutoffs } = await import(
-  '../../../../src/features/restore/survey/compare-positions.ts'
-);
+const { DatabaseSilent } = await import('#features/shared/logins/database-access.ts');
+const { compareNetworkPositions, keepEarlierCutoffs } = await import('#features/restore/survey/compare-positions.ts');
 
 const ROLES = { sync: 'sequencer', bank: 'participant', shop: 'participant' };
 const nodes = Object.entries(ROLES).map(([name, role]) => ({ name, protocol: 'canton', components: { [role]: {} } }));

@@ -1,8 +1,8 @@
 import { expect, test } from '@jest/globals';
-import { findOrdererProblems, type StartingDatabase } from '../../../../src/features/restore/survey/orderers.ts';
-import type { ConfiguredPart } from '../../../../src/features/restore/survey/parts.ts';
-import { DatabaseUnavailable } from '../../../../src/io/postgres/errors.ts';
-import type { RestartState } from '../../../../src/protocols/canton/orderer/state.ts';
+import { findOrdererProblems, type StartingDatabase } from '#features/restore/survey/orderers.ts';
+import type { ConfiguredPart } from '#features/restore/survey/parts.ts';
+import { DatabaseUnavailable } from '#io/postgres/errors.ts';
+import type { RestartState } from '#protocols/canton/orderer/state.ts';
 
 function toDatabase(role: string, read: () => RestartState, { isMoved = true, protocol = 'canton' } = {}) {
   const part = { id: `net/${role}`, node: 'net', component: role, role, config: { protocol, components: {} } };

@@ -1,7 +1,7 @@
 import { expect, test } from '@jest/globals';
-import type { AlarmBoard, RaisedAlarm } from '../../../../src/features/serve/alarms/alarm-board.ts';
-import { refreshAlarms } from '../../../../src/features/serve/alarms/monitor.ts';
-import { toTestAssessment, toTestNotChecked } from '../../../support/alarms/assessment.ts';
+import type { AlarmBoard, RaisedAlarm } from '#features/serve/alarms/alarm-board.ts';
+import { refreshAlarms } from '#features/serve/alarms/monitor.ts';
+import { toTestAssessment, toTestNotChecked } from '#test/support/alarms/assessment.ts';
 
 test.each([
   ['chains', 'bank', 'BLOCKS_REPLACED', 'bank/3', true],

@@ -1,15 +1,15 @@
 import { expect, test } from '@jest/globals';
-import { getCloudWatchAlarmRule } from '../../../../src/core/alarms/alarms.ts';
-import { toAssessment } from '../../../../src/core/checks/assessment.ts';
-import type { Recovery } from '../../../../src/core/checks/findings.ts';
-import { type CheckFinding, toErrorFinding, toFailFinding } from '../../../../src/core/checks/results.ts';
-import { VaultUnavailable } from '../../../../src/core/vault.ts';
-import { createAlarmBoard, type Notification } from '../../../../src/features/serve/alarms/alarm-board.ts';
-import { refreshAlarms } from '../../../../src/features/serve/alarms/monitor.ts';
-import { type OutageState, openOutageWatch } from '../../../../src/features/serve/alarms/outages.ts';
-import { runSlotWork, type SlotSteps } from '../../../../src/features/serve/slots/slot-work.ts';
-import { CheckTimedOut } from '../../../../src/io/async/time-limit.ts';
-import { DatabaseUnavailable } from '../../../../src/io/postgres/errors.ts';
+import { getCloudWatchAlarmRule } from '#core/alarms/alarms.ts';
+import { toAssessment } from '#core/checks/assessment.ts';
+import type { Recovery } from '#core/checks/findings.ts';
+import { type CheckFinding, toErrorFinding, toFailFinding } from '#core/checks/results.ts';
+import { VaultUnavailable } from '#core/vault.ts';
+import { createAlarmBoard, type Notification } from '#features/serve/alarms/alarm-board.ts';
+import { refreshAlarms } from '#features/serve/alarms/monitor.ts';
+import { type OutageState, openOutageWatch } from '#features/serve/alarms/outages.ts';
+import { runSlotWork, type SlotSteps } from '#features/serve/slots/slot-work.ts';
+import { CheckTimedOut } from '#io/async/time-limit.ts';
+import { DatabaseUnavailable } from '#io/postgres/errors.ts';
 
 const DOWN = new VaultUnavailable('the bucket answered 503', 'Wait.');
 const OUTAGE = [toErrorFinding(DOWN)];

@@ -1,11 +1,11 @@
 import { expect, jest, test } from '@jest/globals';
-import type { Assessment } from '../../../../src/core/checks/findings.ts';
-import { createAlarmBoard } from '../../../../src/features/serve/alarms/alarm-board.ts';
-import { refreshAlarms } from '../../../../src/features/serve/alarms/monitor.ts';
-import { createServeMetrics } from '../../../../src/features/serve/metrics/metrics.ts';
-import { NotificationFailed } from '../../../../src/features/serve/notifications/notify.ts';
-import type { SlotSteps } from '../../../../src/features/serve/slots/slot-work.ts';
-import { toTestAssessment, toTestNotChecked } from '../../../support/alarms/assessment.ts';
+import type { Assessment } from '#core/checks/findings.ts';
+import { createAlarmBoard } from '#features/serve/alarms/alarm-board.ts';
+import { refreshAlarms } from '#features/serve/alarms/monitor.ts';
+import { createServeMetrics } from '#features/serve/metrics/metrics.ts';
+import { NotificationFailed } from '#features/serve/notifications/notify.ts';
+import type { SlotSteps } from '#features/serve/slots/slot-work.ts';
+import { toTestAssessment, toTestNotChecked } from '#test/support/alarms/assessment.ts';
 
 const { signal } = new AbortController();
 const HEALTHY: Assessment = {

@@ -9,21 +9,21 @@ import {
   type KnownAlarms,
   type Notification,
   NotificationRefused,
-} from '../../../../src/features/serve/alarms/alarm-board.ts';
+} from '#features/serve/alarms/alarm-board.ts';
 import {
   createCommandChannel,
   createWebhookChannel,
   NotificationFailed,
   pingDeadMansSwitch,
   signWebhookBody,
-} from '../../../../src/features/serve/notifications/notify.ts';
-import { createGuardedHttp } from '../../../../src/io/http/http.ts';
-import { createOriginAllowlist } from '../../../../src/io/http/http-guard.ts';
-import { assertSpaceForNextSet, DiskTooFull } from '../../../../src/local/disk/free-space.ts';
-import { createJsonStore } from '../../../../src/local/state/json-store.ts';
-import { FakeTime } from '../../../fakes/fake-time.ts';
-import { captureRejection } from '../../../support/errors.ts';
-import { readRequestBody, serve } from '../../../support/loopback.ts';
+} from '#features/serve/notifications/notify.ts';
+import { createGuardedHttp } from '#io/http/http.ts';
+import { createOriginAllowlist } from '#io/http/http-guard.ts';
+import { assertSpaceForNextSet, DiskTooFull } from '#local/disk/free-space.ts';
+import { createJsonStore } from '#local/state/json-store.ts';
+import { FakeTime } from '#test/fakes/fake-time.ts';
+import { captureRejection } from '#test/support/errors.ts';
+import { readRequestBody, serve } from '#test/support/loopback.ts';
 
 const START = '2026-11-21T04:00:00Z';
 const signal = new AbortController().signal;

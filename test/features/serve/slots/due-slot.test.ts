@@ -1,6 +1,6 @@
 import { expect, test } from '@jest/globals';
-import { backUpInFreeSlot, hasBackupForDueSlot } from '../../../../src/features/serve/slots/due-slot.ts';
-import type { RunResult } from '../../../../src/features/serve/slots/slot-work.ts';
+import { backUpInFreeSlot, hasBackupForDueSlot } from '#features/serve/slots/due-slot.ts';
+import type { RunResult } from '#features/serve/slots/slot-work.ts';
 
 test('a scheduled backup runs again if the clock is turned back and its time comes a second time', async () => {
   const log: { value: { slot: string; sealedAt: string } }[] = [];

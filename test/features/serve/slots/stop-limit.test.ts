@@ -2,7 +2,7 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, test } from '@jest/globals';
-import { countStop, StoppedTooOften } from '../../../../src/features/serve/slots/stop-limit.ts';
+import { countStop, StoppedTooOften } from '#features/serve/slots/stop-limit.ts';
 
 test('a scheduled backup may stop its node at most twice, however often it is retried', async () => {
   const folder = await mkdtemp(join(tmpdir(), 'ledgerhold-stops-'));

@@ -1,5 +1,5 @@
 import { expect, test } from '@jest/globals';
-import { listAddressWarnings } from '../../../../src/features/shared/advice/addresses.ts';
+import { listAddressWarnings } from '#features/shared/advice/addresses.ts';
 
 const now = new Date('2026-11-01T00:00:00Z');
 

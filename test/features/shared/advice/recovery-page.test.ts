@@ -1,10 +1,6 @@
 import { expect, test } from '@jest/globals';
-import { NetworkName } from '../../../../src/core/names.ts';
-import {
-  formatRecoveryPage,
-  type PageSource,
-  REHEARSAL_HEADING,
-} from '../../../../src/features/shared/advice/recovery-page.ts';
+import { NetworkName } from '#core/names.ts';
+import { formatRecoveryPage, type PageSource, REHEARSAL_HEADING } from '#features/shared/advice/recovery-page.ts';
 
 const formatPage = (encryption: PageSource['config']['encryption'], more: object = {}): Promise<string> =>
   formatRecoveryPage({

@@ -1,6 +1,6 @@
 import { expect, test } from '@jest/globals';
-import type { LoadedConfig } from '../../../../src/features/shared/config.ts';
-import { resolveLoginOrReason } from '../../../../src/features/shared/databases/rds-database.ts';
+import type { LoadedConfig } from '#features/shared/config.ts';
+import { resolveLoginOrReason } from '#features/shared/databases/rds-database.ts';
 
 const login = { username: 'node', password: 'a/b@c', host: 'db.example.com', port: 5433 };
 const url = 'postgres://node:a%2Fb%40c@db.example.com:5433';

@@ -1,7 +1,7 @@
 import { tmpdir } from 'node:os';
 import { afterEach, describe, expect, jest, test } from '@jest/globals';
-import { resolveLogin, runPasswordCommand } from '../../../../src/features/shared/logins/database-login.ts';
-import { parseConnection, parseUrlLogin } from '../../../../src/io/postgres/connection.ts';
+import { resolveLogin, runPasswordCommand } from '#features/shared/logins/database-login.ts';
+import { parseConnection, parseUrlLogin } from '#io/postgres/connection.ts';
 
 const target = { host: 'ledger.abc.eu-central-2.rds.amazonaws.com', port: 5432, user: 'backup' };
 const url = `postgres://backup@${target.host}/participant`;

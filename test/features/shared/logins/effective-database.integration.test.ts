@@ -1,6 +1,6 @@
 import { describe, expect, test } from '@jest/globals';
-import { queryDatabaseName } from '../../../../src/features/shared/logins/effective-database.ts';
-import { loadFirstNode } from '../../../support/sets/splice-backups.ts';
+import { queryDatabaseName } from '#features/shared/logins/effective-database.ts';
+import { loadFirstNode } from '#test/support/sets/splice-backups.ts';
 
 const { env } = process;
 

@@ -1,7 +1,7 @@
 import { expect, test } from '@jest/globals';
-import { SecretMissing } from '../../../../src/config/secrets.ts';
-import { resolveStandbyConnection } from '../../../../src/features/shared/logins/standby-login.ts';
-import { type PostgresSource, setUrlLogin } from '../../../../src/io/postgres/connection.ts';
+import { SecretMissing } from '#config/secrets.ts';
+import { resolveStandbyConnection } from '#features/shared/logins/standby-login.ts';
+import { type PostgresSource, setUrlLogin } from '#io/postgres/connection.ts';
 
 const PRIMARY = { url: 'postgres://backup:first@db-1/participant' };
 

@@ -1,6 +1,6 @@
 import { homedir } from 'node:os';
 import { expect, test } from '@jest/globals';
-import { resolveUserPath } from '../../../../src/features/shared/system/paths.ts';
+import { resolveUserPath } from '#features/shared/system/paths.ts';
 
 test.each([
   ['~/usb/vault', `${homedir()}/usb/vault`],

@@ -1,9 +1,9 @@
 import { mkdir, readdir, rm, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, jest, test } from '@jest/globals';
-import { findBackgroundRateLimit } from '../../../../src/features/shared/transfer/background-rate.ts';
-import { type ChainCli, startChainCli } from '../../../support/chain/cli.ts';
-import { loadTestContext } from '../../../support/context.ts';
+import { findBackgroundRateLimit } from '#features/shared/transfer/background-rate.ts';
+import { type ChainCli, startChainCli } from '#test/support/chain/cli.ts';
+import { loadTestContext } from '#test/support/context.ts';
 
 const RATE = 'backgroundRateLimit: 100 MB/s\n';
 

@@ -1,8 +1,8 @@
 import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, jest, test } from '@jest/globals';
-import { type FaultyS3, startFaultyS3 } from '../../../fakes/aws/faulty-s3.ts';
-import { type ChainCli, startChainCli } from '../../../support/chain/cli.ts';
+import { type FaultyS3, startFaultyS3 } from '#test/fakes/aws/faulty-s3.ts';
+import { type ChainCli, startChainCli } from '#test/support/chain/cli.ts';
 
 let s3: FaultyS3;
 let fixture: ChainCli;

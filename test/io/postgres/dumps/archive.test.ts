@@ -1,9 +1,9 @@
 import { describe, expect, test } from '@jest/globals';
-import { FACT_ROWS_LIMIT, type FactQuery } from '../../../../src/core/sets/facts.ts';
-import { createDumpReader, createDumpTee, summarizeDump } from '../../../../src/io/postgres/dumps/reader.ts';
-import { DumpDamaged, UnsupportedDump } from '../../../../src/io/postgres/errors.ts';
-import { type WrittenArchive, writeArchive } from '../../../support/archive-writer.ts';
-import { collect, splitIntoChunks } from '../../../support/bytes.ts';
+import { FACT_ROWS_LIMIT, type FactQuery } from '#core/sets/facts.ts';
+import { createDumpReader, createDumpTee, summarizeDump } from '#io/postgres/dumps/reader.ts';
+import { DumpDamaged, UnsupportedDump } from '#io/postgres/errors.ts';
+import { type WrittenArchive, writeArchive } from '#test/support/archive-writer.ts';
+import { collect, splitIntoChunks } from '#test/support/bytes.ts';
 
 const CUSTOM = 'pg_dump-custom';
 

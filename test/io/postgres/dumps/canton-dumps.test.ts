@@ -1,9 +1,9 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from '@jest/globals';
-import { summarizeDump } from '../../../../src/io/postgres/dumps/reader.ts';
-import { DumpDamaged } from '../../../../src/io/postgres/errors.ts';
-import { splitIntoChunks } from '../../../support/bytes.ts';
+import { summarizeDump } from '#io/postgres/dumps/reader.ts';
+import { DumpDamaged } from '#io/postgres/errors.ts';
+import { splitIntoChunks } from '#test/support/bytes.ts';
 
 const fixtures = process.env['LEDGERHOLD_FIXTURES'];
 const describeWithFixtures =

@@ -4,11 +4,11 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { gzipSync, zstdCompressSync } from 'node:zlib';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
-import type { FactQuery } from '../../../../src/core/sets/facts.ts';
-import { summarizeDumpFile } from '../../../../src/io/postgres/dumps/dump-file.ts';
-import { DumpDamaged, UnsupportedDump } from '../../../../src/io/postgres/errors.ts';
-import { verifyGivenDump } from '../../../../src/io/postgres/imports/given-dump.ts';
-import { writeArchive } from '../../../support/archive-writer.ts';
+import type { FactQuery } from '#core/sets/facts.ts';
+import { summarizeDumpFile } from '#io/postgres/dumps/dump-file.ts';
+import { DumpDamaged, UnsupportedDump } from '#io/postgres/errors.ts';
+import { verifyGivenDump } from '#io/postgres/imports/given-dump.ts';
+import { writeArchive } from '#test/support/archive-writer.ts';
 
 let folder = '';
 beforeAll(async () => {

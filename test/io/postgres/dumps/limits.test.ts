@@ -1,8 +1,8 @@
 import { describe, expect, test } from '@jest/globals';
-import { MAX_DUMP_STATEMENT_BYTES, MAX_DUMP_STATEMENT_LINES } from '../../../../src/core/parsing/input-limits.ts';
-import { createCopyRowReader, unescapeCopySlice } from '../../../../src/io/postgres/dumps/copy-text.ts';
-import { createInsertRowReader } from '../../../../src/io/postgres/dumps/insert-statement.ts';
-import { splitPlainDumpIntoParts } from '../../../../src/io/postgres/imports/scan-sql.ts';
+import { MAX_DUMP_STATEMENT_BYTES, MAX_DUMP_STATEMENT_LINES } from '#core/parsing/input-limits.ts';
+import { createCopyRowReader, unescapeCopySlice } from '#io/postgres/dumps/copy-text.ts';
+import { createInsertRowReader } from '#io/postgres/dumps/insert-statement.ts';
+import { splitPlainDumpIntoParts } from '#io/postgres/imports/scan-sql.ts';
 
 const MEBIBYTE = Buffer.alloc(2 ** 20, 'a');
 const TOO_LONG = Array<Buffer>(MAX_DUMP_STATEMENT_BYTES / 2 ** 20 + 1).fill(MEBIBYTE);

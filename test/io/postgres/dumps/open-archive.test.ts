@@ -1,7 +1,7 @@
 import { describe, expect, test } from '@jest/globals';
-import { openCustomFormatArchive } from '../../../../src/io/postgres/dumps/open-archive.ts';
-import { type WrittenArchive, writeArchive } from '../../../support/archive-writer.ts';
-import { splitIntoChunks } from '../../../support/bytes.ts';
+import { openCustomFormatArchive } from '#io/postgres/dumps/open-archive.ts';
+import { type WrittenArchive, writeArchive } from '#test/support/archive-writer.ts';
+import { splitIntoChunks } from '#test/support/bytes.ts';
 
 const entries = [
   { kind: 'ENCODING', tag: 'ENCODING', sql: "SET client_encoding = 'UTF8';\n" },

@@ -1,10 +1,10 @@
 import { PGlite } from '@electric-sql/pglite';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
-import type { Facts } from '../../../../src/core/sets/facts.ts';
-import type { Artifact } from '../../../../src/core/sets/receipts.ts';
-import { dumpPglite, PLAIN_DUMP } from '../../../../src/io/postgres/dumps/pglite-dump.ts';
-import { summarizeDump } from '../../../../src/io/postgres/dumps/reader.ts';
-import { collect, splitIntoChunks } from '../../../support/bytes.ts';
+import type { Facts } from '#core/sets/facts.ts';
+import type { Artifact } from '#core/sets/receipts.ts';
+import { dumpPglite, PLAIN_DUMP } from '#io/postgres/dumps/pglite-dump.ts';
+import { summarizeDump } from '#io/postgres/dumps/reader.ts';
+import { collect, splitIntoChunks } from '#test/support/bytes.ts';
 
 describe('a dump of an in-process PostgreSQL', () => {
   let database: PGlite;

@@ -1,7 +1,7 @@
 import { describe, expect, test } from '@jest/globals';
-import { summarizeDump } from '../../../../src/io/postgres/dumps/reader.ts';
-import { DumpDamaged, UnsupportedDump } from '../../../../src/io/postgres/errors.ts';
-import { splitIntoChunks } from '../../../support/bytes.ts';
+import { summarizeDump } from '#io/postgres/dumps/reader.ts';
+import { DumpDamaged, UnsupportedDump } from '#io/postgres/errors.ts';
+import { splitIntoChunks } from '#test/support/bytes.ts';
 
 const HEAD = `--
 -- PostgreSQL database dump

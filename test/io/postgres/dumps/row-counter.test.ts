@@ -1,6 +1,6 @@
 import { expect, test } from '@jest/globals';
 import * as fc from 'fast-check';
-import { CopyRowCounter } from '../../../../src/io/postgres/dumps/row-counter.ts';
+import { CopyRowCounter } from '#io/postgres/dumps/row-counter.ts';
 
 test('the count of COPY rows depends neither on their text nor on how it is cut into chunks', async () => {
   const row = fc.constantFrom('', '\\\\.', '\\N', '1\ta\\nb', 'ä');

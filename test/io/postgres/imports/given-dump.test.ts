@@ -3,10 +3,10 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
-import { openCustomFormatArchive } from '../../../../src/io/postgres/dumps/open-archive.ts';
-import { verifyGivenDump } from '../../../../src/io/postgres/imports/given-dump.ts';
-import { splitPlainDumpIntoParts } from '../../../../src/io/postgres/imports/scan-sql.ts';
-import { convertFile } from '../../../support/postgres/imported.ts';
+import { openCustomFormatArchive } from '#io/postgres/dumps/open-archive.ts';
+import { verifyGivenDump } from '#io/postgres/imports/given-dump.ts';
+import { splitPlainDumpIntoParts } from '#io/postgres/imports/scan-sql.ts';
+import { convertFile } from '#test/support/postgres/imported.ts';
 
 const header = (name: string, type: string): string =>
   `--\n-- ${type === 'TABLE DATA' ? 'Data for ' : ''}Name: ${name}; Type: ${type}; Schema: public; Owner: node\n--\n\n`;

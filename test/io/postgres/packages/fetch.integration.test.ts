@@ -4,16 +4,16 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { zstdCompressSync } from 'node:zlib';
 import { afterAll, afterEach, beforeAll, describe, expect, test } from '@jest/globals';
-import { configureProxyFromEnv } from '../../../../src/aws/clients/proxy-handler.ts';
-import { sha256 } from '../../../../src/io/crypto/digest.ts';
+import { configureProxyFromEnv } from '#aws/clients/proxy-handler.ts';
+import { sha256 } from '#io/crypto/digest.ts';
 import {
   installPostgresUnlessCached,
   type PostgresRelease,
   selectPostgresRelease,
-} from '../../../../src/io/postgres/packages/fetch.ts';
-import { CONDA_PACKAGES } from '../../../../src/io/postgres/packages/pinned.ts';
-import { startForwardProxy } from '../../../support/forward-proxy.ts';
-import { type Loopback, serve } from '../../../support/loopback.ts';
+} from '#io/postgres/packages/fetch.ts';
+import { CONDA_PACKAGES } from '#io/postgres/packages/pinned.ts';
+import { startForwardProxy } from '#test/support/forward-proxy.ts';
+import { type Loopback, serve } from '#test/support/loopback.ts';
 
 const PATH = 'linux-64/postgresql-16.2-h1_0.conda';
 const BUILT_IN = `/home/conda/feedstock_root/build_artifacts/postgresql_17/_h_env${'_placehold'.repeat(30)}_pla`;

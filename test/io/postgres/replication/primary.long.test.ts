@@ -4,15 +4,15 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, test } from '@jest/globals';
-import type { Primary } from '../../../../src/core/replication/posture.ts';
-import { parseConnection } from '../../../../src/io/postgres/connection.ts';
-import { queryPrimaryReplicationStatus } from '../../../../src/io/postgres/replication/primary.ts';
-import { openSession } from '../../../../src/io/postgres/sessions/session.ts';
-import { REPLICATION_SETTINGS, startStandby } from '../../../support/postgres/standby.ts';
-import { startTestPostgres } from '../../../support/postgres/test-server.ts';
-import { describeWithPostgres } from '../../../support/postgres.ts';
-import { pollUntilDefined } from '../../../support/processes.ts';
-import { connectPostgres } from '../../../support/sets/demo-network.ts';
+import type { Primary } from '#core/replication/posture.ts';
+import { parseConnection } from '#io/postgres/connection.ts';
+import { queryPrimaryReplicationStatus } from '#io/postgres/replication/primary.ts';
+import { openSession } from '#io/postgres/sessions/session.ts';
+import { REPLICATION_SETTINGS, startStandby } from '#test/support/postgres/standby.ts';
+import { startTestPostgres } from '#test/support/postgres/test-server.ts';
+import { describeWithPostgres } from '#test/support/postgres.ts';
+import { pollUntilDefined } from '#test/support/processes.ts';
+import { connectPostgres } from '#test/support/sets/demo-network.ts';
 
 async function read(url: string): Promise<Primary> {
   const connection = parseConnection({ url });

@@ -1,10 +1,10 @@
 import { afterEach, expect, test } from '@jest/globals';
-import { runStockTool, toScript } from '../../../support/postgres/ranged-dumps.ts';
-import { dumpWithStandby } from '../../../support/postgres/standby-dumps.ts';
-import { createStandbySite, queryValue, type StandbySite } from '../../../support/postgres/standby-site.ts';
-import { describeWithPostgres } from '../../../support/postgres.ts';
-import { describeWithEveryPostgres } from '../../../support/postgres-versions.ts';
-import { pollUntilDefined } from '../../../support/processes.ts';
+import { runStockTool, toScript } from '#test/support/postgres/ranged-dumps.ts';
+import { dumpWithStandby } from '#test/support/postgres/standby-dumps.ts';
+import { createStandbySite, queryValue, type StandbySite } from '#test/support/postgres/standby-site.ts';
+import { describeWithPostgres } from '#test/support/postgres.ts';
+import { describeWithEveryPostgres } from '#test/support/postgres-versions.ts';
+import { pollUntilDefined } from '#test/support/processes.ts';
 
 /** Its text is larger than the buffers between the server and us, so the server is still reading while a test disturbs it. */
 const LARGE = "CREATE TABLE large AS SELECT i AS id, repeat('x', 1000000) AS body FROM generate_series(1, 60) i";

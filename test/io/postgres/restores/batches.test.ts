@@ -1,12 +1,12 @@
 import { describe, expect, test } from '@jest/globals';
 import * as fc from 'fast-check';
-import { BatchMemory } from '../../../../src/io/postgres/restores/batch-memory.ts';
+import { BatchMemory } from '#io/postgres/restores/batch-memory.ts';
 import {
   findLastRowEnd,
   findLastStatementEnd,
   removeEndMarker,
   splitIntoBatches,
-} from '../../../../src/io/postgres/restores/batches.ts';
+} from '#io/postgres/restores/batches.ts';
 
 async function split(text: string, chunkBytes: number, batchBytes: number, findEnd: typeof findLastRowEnd) {
   const whole = Buffer.from(text);

@@ -1,8 +1,8 @@
 import { describe, expect, test } from '@jest/globals';
-import type { TocEntry } from '../../../../src/io/postgres/dumps/archive-toc.ts';
-import { predictOmissions } from '../../../../src/io/postgres/restores/expected.ts';
-import { listManualRestoreSteps } from '../../../../src/io/postgres/restores/preflight.ts';
-import type { ServerFacts } from '../../../../src/io/postgres/servers/facts.ts';
+import type { TocEntry } from '#io/postgres/dumps/archive-toc.ts';
+import { predictOmissions } from '#io/postgres/restores/expected.ts';
+import { listManualRestoreSteps } from '#io/postgres/restores/preflight.ts';
+import type { ServerFacts } from '#io/postgres/servers/facts.ts';
 
 const nowhere = { start: 0, end: 0 };
 const entry = (id: number, kind: string, tag: string, rest: Partial<TocEntry> = {}): TocEntry => ({

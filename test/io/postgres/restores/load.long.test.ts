@@ -4,15 +4,15 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import pLimit from 'p-limit';
-import type { LoadProgress } from '../../../../src/core/restore/progress.ts';
-import type { RestoreOptions } from '../../../../src/io/postgres/restore.ts';
-import type { ThrowawayPostgres } from '../../../../src/io/postgres/servers/server.ts';
-import { splitIntoChunks } from '../../../support/bytes.ts';
-import { dumpAsSortedSql, restoreDump } from '../../../support/postgres/restore-dump.ts';
-import { startTestPostgres } from '../../../support/postgres/test-server.ts';
-import { describeWithPostgres } from '../../../support/postgres.ts';
-import { pollUntilDefined } from '../../../support/processes.ts';
-import { connectPostgres } from '../../../support/sets/demo-network.ts';
+import type { LoadProgress } from '#core/restore/progress.ts';
+import type { RestoreOptions } from '#io/postgres/restore.ts';
+import type { ThrowawayPostgres } from '#io/postgres/servers/server.ts';
+import { splitIntoChunks } from '#test/support/bytes.ts';
+import { dumpAsSortedSql, restoreDump } from '#test/support/postgres/restore-dump.ts';
+import { startTestPostgres } from '#test/support/postgres/test-server.ts';
+import { describeWithPostgres } from '#test/support/postgres.ts';
+import { pollUntilDefined } from '#test/support/processes.ts';
+import { connectPostgres } from '#test/support/sets/demo-network.ts';
 
 /** `hook` runs the SQL in the database's setting `test.rows` or `test.index`, if there is one. */
 const SCHEMA = `

@@ -1,14 +1,14 @@
 import { afterAll, afterEach, beforeAll, expect, jest, test } from '@jest/globals';
 import pLimit from 'p-limit';
-import type { RowCounts } from '../../../../src/core/sets/comparison.ts';
-import { DatabaseFiller } from '../../../../src/io/postgres/restores/fill.ts';
-import { TableSender } from '../../../../src/io/postgres/restores/table-sender.ts';
-import type { ThrowawayPostgres } from '../../../../src/io/postgres/servers/server.ts';
-import { splitIntoChunks } from '../../../support/bytes.ts';
-import { runStockTool } from '../../../support/postgres/ranged-dumps.ts';
-import { dumpAsSortedSql, restoreDump } from '../../../support/postgres/restore-dump.ts';
-import { startTestPostgres } from '../../../support/postgres/test-server.ts';
-import { describeWithPostgres } from '../../../support/postgres.ts';
+import type { RowCounts } from '#core/sets/comparison.ts';
+import { DatabaseFiller } from '#io/postgres/restores/fill.ts';
+import { TableSender } from '#io/postgres/restores/table-sender.ts';
+import type { ThrowawayPostgres } from '#io/postgres/servers/server.ts';
+import { splitIntoChunks } from '#test/support/bytes.ts';
+import { runStockTool } from '#test/support/postgres/ranged-dumps.ts';
+import { dumpAsSortedSql, restoreDump } from '#test/support/postgres/restore-dump.ts';
+import { startTestPostgres } from '#test/support/postgres/test-server.ts';
+import { describeWithPostgres } from '#test/support/postgres.ts';
 
 /** `events` takes three batches. Its check refuses one row if the database has the setting `test.refused`. */
 const SCHEMA = String.raw`

@@ -1,19 +1,19 @@
 import { execFileSync } from 'node:child_process';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
-import { isMissingRequiredObject } from '../../../../src/core/restore/left-out.ts';
-import { parseConnection } from '../../../../src/io/postgres/connection.ts';
-import { CUSTOM_DUMP } from '../../../../src/io/postgres/dumps/dump.ts';
-import { openDumpForRestore, type RestoreOptions, restoreOpenedDump } from '../../../../src/io/postgres/restore.ts';
-import { listDatabaseClients } from '../../../../src/io/postgres/servers/clients.ts';
-import { type IsolatedServer, startIsolatedPostgres } from '../../../../src/io/postgres/servers/isolated.ts';
-import type { ThrowawayPostgres } from '../../../../src/io/postgres/servers/server.ts';
-import { openSession } from '../../../../src/io/postgres/sessions/session.ts';
-import { splitIntoChunks } from '../../../support/bytes.ts';
-import { restoreBareDump } from '../../../support/postgres/load-dump.ts';
-import { startTestPostgres } from '../../../support/postgres/test-server.ts';
-import { describeWithPostgres } from '../../../support/postgres.ts';
-import { connectPostgres } from '../../../support/sets/demo-network.ts';
+import { isMissingRequiredObject } from '#core/restore/left-out.ts';
+import { parseConnection } from '#io/postgres/connection.ts';
+import { CUSTOM_DUMP } from '#io/postgres/dumps/dump.ts';
+import { openDumpForRestore, type RestoreOptions, restoreOpenedDump } from '#io/postgres/restore.ts';
+import { listDatabaseClients } from '#io/postgres/servers/clients.ts';
+import { type IsolatedServer, startIsolatedPostgres } from '#io/postgres/servers/isolated.ts';
+import type { ThrowawayPostgres } from '#io/postgres/servers/server.ts';
+import { openSession } from '#io/postgres/sessions/session.ts';
+import { splitIntoChunks } from '#test/support/bytes.ts';
+import { restoreBareDump } from '#test/support/postgres/load-dump.ts';
+import { startTestPostgres } from '#test/support/postgres/test-server.ts';
+import { describeWithPostgres } from '#test/support/postgres.ts';
+import { connectPostgres } from '#test/support/sets/demo-network.ts';
 
 const options = { environment: process.env };
 

@@ -1,5 +1,5 @@
 import { expect, test } from '@jest/globals';
-import { chooseJobs, parseCores } from '../../../../src/io/postgres/servers/capacity.ts';
+import { chooseJobs, parseCores } from '#io/postgres/servers/capacity.ts';
 
 test.each([
   ['one more than the cores of the server', undefined, 6, 90, 1, 2, 7],

@@ -1,10 +1,10 @@
 import { expect, jest, test } from '@jest/globals';
-import type { Connection } from '../../../../src/io/postgres/connection.ts';
-import * as sessions from '../../../../src/io/postgres/sessions/session.ts';
+import type { Connection } from '#io/postgres/connection.ts';
+import * as sessions from '#io/postgres/sessions/session.ts';
 
 const open = new Set<string>();
 
-jest.unstable_mockModule('../../../../src/io/postgres/sessions/session.ts', () => ({
+jest.unstable_mockModule('#io/postgres/sessions/session.ts', () => ({
   ...sessions,
   openSession: async ({ database }: Connection): Promise<sessions.OwnedSession> => {
     open.add(database);
@@ -18,7 +18,7 @@ jest.unstable_mockModule('../../../../src/io/postgres/sessions/session.ts', () =
     };
   },
 }));
-const { withDatabaseServer } = await import('../../../../src/io/postgres/servers/database-server.ts');
+const { withDatabaseServer } = await import('#io/postgres/servers/database-server.ts');
 
 test('if dropping a database fails for lack of ownership, no PostgreSQL connection is left open', async () => {
   const source = { url: 'postgres://app@localhost/app' };

@@ -8,9 +8,9 @@ import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { expect, test } from '@jest/globals';
 import { Client } from 'pg';
-import { startThrowawayPostgres } from '../../../../src/io/postgres/servers/server.ts';
-import { describeWithPostgres } from '../../../support/postgres.ts';
-import { pollUntilDefined } from '../../../support/processes.ts';
+import { startThrowawayPostgres } from '#io/postgres/servers/server.ts';
+import { describeWithPostgres } from '#test/support/postgres.ts';
+import { pollUntilDefined } from '#test/support/processes.ts';
 
 async function ask(connectionString: string, sql: string) {
   const client = new Client({ connectionString });

@@ -1,13 +1,13 @@
 import { chmod, mkdir, stat, symlink, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
-import { parseConnection } from '../../../../src/io/postgres/connection.ts';
-import type { ThrowawayPostgres } from '../../../../src/io/postgres/servers/server.ts';
-import { isDataOnEbsVolume } from '../../../../src/io/postgres/sessions/data-device.ts';
-import { openSession } from '../../../../src/io/postgres/sessions/session.ts';
-import { createTempFolder } from '../../../support/chain/geth.ts';
-import { startTestPostgres } from '../../../support/postgres/test-server.ts';
-import { describeWithPostgres } from '../../../support/postgres.ts';
+import { parseConnection } from '#io/postgres/connection.ts';
+import type { ThrowawayPostgres } from '#io/postgres/servers/server.ts';
+import { isDataOnEbsVolume } from '#io/postgres/sessions/data-device.ts';
+import { openSession } from '#io/postgres/sessions/session.ts';
+import { createTempFolder } from '#test/support/chain/geth.ts';
+import { startTestPostgres } from '#test/support/postgres/test-server.ts';
+import { describeWithPostgres } from '#test/support/postgres.ts';
 
 const VOLUME = 'vol-0a1b2c3d4e5f67890';
 const SERIALS = { own: 'vol0a1b2c3d4e5f67890', other: 'vol0fffffffffffffff0', local: 'AWS1A2B3C4D5E6F7G8H9' };

@@ -1,6 +1,6 @@
 import { expect, test } from '@jest/globals';
-import { DatabaseUnavailable } from '../../../../src/io/postgres/errors.ts';
-import { replaceExports } from '../../../support/restore/replace-exports.ts';
+import { DatabaseUnavailable } from '#io/postgres/errors.ts';
+import { replaceExports } from '#test/support/restore/replace-exports.ts';
 
 let failures = 0;
 
@@ -14,8 +14,8 @@ await replaceExports('io/postgres/sessions/describe', {
     return { bytes: '1' };
   },
 });
-const { readDatabaseNotes } = await import('../../../../src/io/postgres/sessions/snapshot.ts');
-const { listUnreadDumps } = await import('../../../../src/io/postgres/dumps/dump.ts');
+const { readDatabaseNotes } = await import('#io/postgres/sessions/snapshot.ts');
+const { listUnreadDumps } = await import('#io/postgres/dumps/dump.ts');
 
 async function listWarnings(failureCount: number): Promise<string[]> {
   failures = failureCount;

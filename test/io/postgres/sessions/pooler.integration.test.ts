@@ -1,10 +1,10 @@
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
-import { parseConnection } from '../../../../src/io/postgres/connection.ts';
-import { PoolerInBetween } from '../../../../src/io/postgres/errors.ts';
-import { startThrowawayPostgres, type ThrowawayPostgres } from '../../../../src/io/postgres/servers/server.ts';
-import { openSession } from '../../../../src/io/postgres/sessions/session.ts';
-import { describeWithPgBouncer, startPgBouncer } from '../../../support/pgbouncer.ts';
-import { connectPostgres } from '../../../support/sets/demo-network.ts';
+import { parseConnection } from '#io/postgres/connection.ts';
+import { PoolerInBetween } from '#io/postgres/errors.ts';
+import { startThrowawayPostgres, type ThrowawayPostgres } from '#io/postgres/servers/server.ts';
+import { openSession } from '#io/postgres/sessions/session.ts';
+import { describeWithPgBouncer, startPgBouncer } from '#test/support/pgbouncer.ts';
+import { connectPostgres } from '#test/support/sets/demo-network.ts';
 
 /** All but the label that a pooler itself hands on when somebody connects. */
 const SETTINGS = "SELECT name, setting FROM pg_settings WHERE name <> 'application_name'";

@@ -1,14 +1,14 @@
 import { once } from 'node:events';
 import { type AddressInfo, createServer, type Socket } from 'node:net';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
-import type { Artifact } from '../../../../src/core/sets/receipts.ts';
-import type { PostgresSource } from '../../../../src/io/postgres/connection.ts';
-import { dumpDatabase } from '../../../../src/io/postgres/dumps/dump.ts';
-import type { ThrowawayPostgres } from '../../../../src/io/postgres/servers/server.ts';
-import { queryOnce } from '../../../support/postgres/managed.ts';
-import { REPLICATION_SETTINGS, type StandbyServer, startStandby } from '../../../support/postgres/standby.ts';
-import { startTestPostgres } from '../../../support/postgres/test-server.ts';
-import { describeWithPostgres } from '../../../support/postgres.ts';
+import type { Artifact } from '#core/sets/receipts.ts';
+import type { PostgresSource } from '#io/postgres/connection.ts';
+import { dumpDatabase } from '#io/postgres/dumps/dump.ts';
+import type { ThrowawayPostgres } from '#io/postgres/servers/server.ts';
+import { queryOnce } from '#test/support/postgres/managed.ts';
+import { REPLICATION_SETTINGS, type StandbyServer, startStandby } from '#test/support/postgres/standby.ts';
+import { startTestPostgres } from '#test/support/postgres/test-server.ts';
+import { describeWithPostgres } from '#test/support/postgres.ts';
 
 describeWithPostgres('the connections of a dump', () => {
   let primary: ThrowawayPostgres;

@@ -4,21 +4,18 @@ import { promisify } from 'node:util';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import * as fc from 'fast-check';
 import type { Client } from 'pg';
-import type { FactQuery, Facts } from '../../../../src/core/sets/facts.ts';
-import { parseConnection } from '../../../../src/io/postgres/connection.ts';
-import { summarizeDump } from '../../../../src/io/postgres/dumps/reader.ts';
-import type { ThrowawayPostgres } from '../../../../src/io/postgres/servers/server.ts';
-import {
-  beginReadOnlySnapshotTransaction,
-  createFactsQuerier,
-} from '../../../../src/io/postgres/sessions/query-facts.ts';
-import { openSession } from '../../../../src/io/postgres/sessions/session.ts';
-import { openSnapshotWithoutNotes } from '../../../../src/io/postgres/sessions/snapshot.ts';
-import { splitIntoChunks } from '../../../support/bytes.ts';
-import { startTestPostgres } from '../../../support/postgres/test-server.ts';
-import { describeWithPostgres } from '../../../support/postgres.ts';
-import { pollUntilDefined } from '../../../support/processes.ts';
-import { connectPostgres } from '../../../support/sets/demo-network.ts';
+import type { FactQuery, Facts } from '#core/sets/facts.ts';
+import { parseConnection } from '#io/postgres/connection.ts';
+import { summarizeDump } from '#io/postgres/dumps/reader.ts';
+import type { ThrowawayPostgres } from '#io/postgres/servers/server.ts';
+import { beginReadOnlySnapshotTransaction, createFactsQuerier } from '#io/postgres/sessions/query-facts.ts';
+import { openSession } from '#io/postgres/sessions/session.ts';
+import { openSnapshotWithoutNotes } from '#io/postgres/sessions/snapshot.ts';
+import { splitIntoChunks } from '#test/support/bytes.ts';
+import { startTestPostgres } from '#test/support/postgres/test-server.ts';
+import { describeWithPostgres } from '#test/support/postgres.ts';
+import { pollUntilDefined } from '#test/support/processes.ts';
+import { connectPostgres } from '#test/support/sets/demo-network.ts';
 
 const run = promisify(execFile);
 const options = { environment: process.env };

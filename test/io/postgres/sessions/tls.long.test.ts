@@ -4,12 +4,12 @@ import { chmod, chown, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
-import { resolveDumpSource } from '../../../../src/features/backup/aws/dump-source.ts';
-import { parseConnection } from '../../../../src/io/postgres/connection.ts';
-import type { ThrowawayPostgres } from '../../../../src/io/postgres/servers/server.ts';
-import { openSession } from '../../../../src/io/postgres/sessions/session.ts';
-import { startTestPostgres } from '../../../support/postgres/test-server.ts';
-import { describeWithPostgres } from '../../../support/postgres.ts';
+import { resolveDumpSource } from '#features/backup/aws/dump-source.ts';
+import { parseConnection } from '#io/postgres/connection.ts';
+import type { ThrowawayPostgres } from '#io/postgres/servers/server.ts';
+import { openSession } from '#io/postgres/sessions/session.ts';
+import { startTestPostgres } from '#test/support/postgres/test-server.ts';
+import { describeWithPostgres } from '#test/support/postgres.ts';
 
 const openssl = (...args: string[]) => execFileSync('openssl', args, { stdio: 'pipe' });
 const hasOpenssl = (() => {

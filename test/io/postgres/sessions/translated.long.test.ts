@@ -1,10 +1,10 @@
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
-import { parseConnection } from '../../../../src/io/postgres/connection.ts';
-import type { ThrowawayPostgres } from '../../../../src/io/postgres/servers/server.ts';
-import { openSession } from '../../../../src/io/postgres/sessions/session.ts';
-import { createStatementRunner } from '../../../../src/io/postgres/sessions/statement-runner.ts';
-import { startTestPostgres } from '../../../support/postgres/test-server.ts';
-import { describeWithPostgres } from '../../../support/postgres.ts';
+import { parseConnection } from '#io/postgres/connection.ts';
+import type { ThrowawayPostgres } from '#io/postgres/servers/server.ts';
+import { openSession } from '#io/postgres/sessions/session.ts';
+import { createStatementRunner } from '#io/postgres/sessions/statement-runner.ts';
+import { startTestPostgres } from '#test/support/postgres/test-server.ts';
+import { describeWithPostgres } from '#test/support/postgres.ts';
 
 const options = { environment: process.env };
 

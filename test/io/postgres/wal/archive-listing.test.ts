@@ -1,7 +1,7 @@
 import { expect, test } from '@jest/globals';
 import * as fc from 'fast-check';
-import { type ArchiveListing, createListingParser } from '../../../../src/io/postgres/wal/archive-listing.ts';
-import { formatSegmentName } from '../../../../src/io/postgres/wal/timelines.ts';
+import { type ArchiveListing, createListingParser } from '#io/postgres/wal/archive-listing.ts';
+import { formatSegmentName } from '#io/postgres/wal/timelines.ts';
 
 function parseInPieces(text: string, size: number): ArchiveListing {
   const parser = createListingParser();

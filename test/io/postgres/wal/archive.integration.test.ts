@@ -2,9 +2,9 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
-import { type Archive, readArchiveRecoverableSpans } from '../../../../src/io/postgres/wal/archive.ts';
-import { createPgBackRestClient } from '../../../../src/io/postgres/wal/backrest.ts';
-import { type FakeArchive, formatSegmentName, writeFakeBackrest } from '../../../support/postgres/fake-backrest.ts';
+import { type Archive, readArchiveRecoverableSpans } from '#io/postgres/wal/archive.ts';
+import { createPgBackRestClient } from '#io/postgres/wal/backrest.ts';
+import { type FakeArchive, formatSegmentName, writeFakeBackrest } from '#test/support/postgres/fake-backrest.ts';
 
 const at = (seconds: number): number => Date.UTC(2026, 0, 1) + seconds * 1000;
 const backup = (segment: string, seconds: number) => ({ segment, stop: at(seconds) });

@@ -1,10 +1,10 @@
 import { expect, test } from '@jest/globals';
-import { parseConnection } from '../../../../src/io/postgres/connection.ts';
-import { openSession } from '../../../../src/io/postgres/sessions/session.ts';
-import { readArchiveWaitSeconds } from '../../../../src/io/postgres/wal/backlog.ts';
-import { startTestPostgres } from '../../../support/postgres/test-server.ts';
-import { describeWithPostgres } from '../../../support/postgres.ts';
-import { pollUntilDefined } from '../../../support/processes.ts';
+import { parseConnection } from '#io/postgres/connection.ts';
+import { openSession } from '#io/postgres/sessions/session.ts';
+import { readArchiveWaitSeconds } from '#io/postgres/wal/backlog.ts';
+import { startTestPostgres } from '#test/support/postgres/test-server.ts';
+import { describeWithPostgres } from '#test/support/postgres.ts';
+import { pollUntilDefined } from '#test/support/processes.ts';
 
 describeWithPostgres('a server whose archive_command hangs', () => {
   test('has a waiting log file only once it has finished one, also for a user without pg_monitor', async () => {

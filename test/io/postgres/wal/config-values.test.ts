@@ -1,6 +1,6 @@
 import { expect, test } from '@jest/globals';
-import { extractStartSettings, resolveConfigValues } from '../../../../src/io/postgres/wal/config-values.ts';
-import { selectHigherLimits } from '../../../../src/io/postgres/wal/recovery-limits.ts';
+import { extractStartSettings, resolveConfigValues } from '#io/postgres/wal/config-values.ts';
+import { selectHigherLimits } from '#io/postgres/wal/recovery-limits.ts';
 
 test('the last value of a setting counts: includes in their place, then postgresql.auto.conf, then arguments', () => {
   const files = new Map([

@@ -1,6 +1,6 @@
 import { expect, test } from '@jest/globals';
-import { scanSegment } from '../../../../src/io/postgres/wal/segment.ts';
-import { buildFiller, createLogWriter, SWITCH } from '../../../support/postgres/log-writer.ts';
+import { scanSegment } from '#io/postgres/wal/segment.ts';
+import { buildFiller, createLogWriter, SWITCH } from '#test/support/postgres/log-writer.ts';
 
 test('a created tablespace is found, also if its record crosses into the next segment', () => {
   const body = Buffer.concat([Buffer.from([1, 64, 0, 0]), Buffer.from('/mnt/new disk\0')]);

@@ -1,8 +1,8 @@
 import { expect, test } from '@jest/globals';
-import { DatabaseUnavailable } from '../../../../src/io/postgres/errors.ts';
-import { ThrowawayPostgresFailed } from '../../../../src/io/postgres/servers/server.ts';
-import { toErrorOptions } from '../../../../src/io/postgres/sql-state.ts';
-import { blameDeadServer } from '../../../../src/io/postgres/wal/dead-server.ts';
+import { DatabaseUnavailable } from '#io/postgres/errors.ts';
+import { ThrowawayPostgresFailed } from '#io/postgres/servers/server.ts';
+import { toErrorOptions } from '#io/postgres/sql-state.ts';
+import { blameDeadServer } from '#io/postgres/wal/dead-server.ts';
 
 test.each([
   ['PANIC:  could not locate a valid checkpoint record', 'PgBackRestDamaged'],

@@ -1,5 +1,5 @@
 import { expect, test } from '@jest/globals';
-import { explainLoggedEnd } from '../../../../src/io/postgres/wal/logged-end.ts';
+import { explainLoggedEnd } from '#io/postgres/wal/logged-end.ts';
 
 const START = 'LOG:  starting PostgreSQL 18.6 on x86_64-pc-linux-gnu';
 const TOO_EARLY = 'FATAL:  the database system is starting up';

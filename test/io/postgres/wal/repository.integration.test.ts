@@ -2,7 +2,7 @@ import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
-import { assertBackupWithinLog, createRepositoryJanitor } from '../../../../src/io/postgres/wal/repository.ts';
+import { assertBackupWithinLog, createRepositoryJanitor } from '#io/postgres/wal/repository.ts';
 
 let folder = '';
 beforeEach(async () => void (folder = await mkdtemp(join(tmpdir(), 'ledgerhold-repository-'))));

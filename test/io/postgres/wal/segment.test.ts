@@ -1,6 +1,6 @@
 import { expect, test } from '@jest/globals';
-import { scanSegment } from '../../../../src/io/postgres/wal/segment.ts';
-import { buildCommit, buildFiller, createLogWriter, SWITCH } from '../../../support/postgres/log-writer.ts';
+import { scanSegment } from '#io/postgres/wal/segment.ts';
+import { buildCommit, buildFiller, createLogWriter, SWITCH } from '#test/support/postgres/log-writer.ts';
 
 /** Segments of four pages. */
 const createWriter = () => createLogWriter({ first: 1, segmentBytes: 4096, pageBytes: 1024 });

@@ -3,11 +3,11 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, test } from '@jest/globals';
 import * as fc from 'fast-check';
-import { parsePgBackRestNeeds } from '../../../../src/core/sets/pgbackrest-needs.ts';
-import { writeConfigFiles } from '../../../../src/io/postgres/wal/data-folder.ts';
-import { appendSettings, readPgBackRestNeeds } from '../../../../src/io/postgres/wal/needs.ts';
-import { openServerShell } from '../../../../src/io/postgres/wal/server-shell.ts';
-import { decodeServerText, encodeServerText } from '../../../../src/io/postgres/wal/server-text.ts';
+import { parsePgBackRestNeeds } from '#core/sets/pgbackrest-needs.ts';
+import { writeConfigFiles } from '#io/postgres/wal/data-folder.ts';
+import { appendSettings, readPgBackRestNeeds } from '#io/postgres/wal/needs.ts';
+import { openServerShell } from '#io/postgres/wal/server-shell.ts';
+import { decodeServerText, encodeServerText } from '#io/postgres/wal/server-text.ts';
 
 const root = mkdtempSync(join(tmpdir(), 'ledgerhold-server-text-'));
 afterAll(() => rmSync(root, { recursive: true }));

@@ -1,8 +1,8 @@
 import { expect, test } from '@jest/globals';
-import { findStopPoint } from '../../../../src/io/postgres/wal/stop-point.ts';
-import { openStoredLog } from '../../../../src/io/postgres/wal/stored-log.ts';
-import { buildSegment } from '../../../support/postgres/fake-backrest.ts';
-import { createSeededRandom } from '../../../support/seeded-random.ts';
+import { findStopPoint } from '#io/postgres/wal/stop-point.ts';
+import { openStoredLog } from '#io/postgres/wal/stored-log.ts';
+import { buildSegment } from '#test/support/postgres/fake-backrest.ts';
+import { createSeededRandom } from '#test/support/seeded-random.ts';
 
 const at = (seconds: number): number => Date.UTC(2026, 0, 1) + Math.round(seconds * 1000);
 

@@ -1,15 +1,15 @@
 import { expect, jest, test } from '@jest/globals';
-import { LOG_EVENTS, writeLog } from '../../../support/postgres/turbulent-log.ts';
-import { canPgBackRestArchive, FAKETIME, startTurbulentServer } from '../../../support/postgres/turbulent-server.ts';
-import { describeWithEveryPostgres, MAJORS } from '../../../support/postgres-versions.ts';
+import { LOG_EVENTS, writeLog } from '#test/support/postgres/turbulent-log.ts';
+import { canPgBackRestArchive, FAKETIME, startTurbulentServer } from '#test/support/postgres/turbulent-server.ts';
+import { describeWithEveryPostgres, MAJORS } from '#test/support/postgres-versions.ts';
 import {
   expectExactRecovery,
   expectSameCommitsAsWaldump,
   getSecondBefore,
   openTurbulentSite,
-} from '../../../support/restore/turbulent-site.ts';
-import { createSeededRandom } from '../../../support/seeded-random.ts';
-import { TIMES } from '../../../support/seeds.ts';
+} from '#test/support/restore/turbulent-site.ts';
+import { createSeededRandom } from '#test/support/seeded-random.ts';
+import { TIMES } from '#test/support/seeds.ts';
 
 const RECOVERIES = 50 * TIMES;
 

@@ -1,5 +1,5 @@
 import { expect, test } from '@jest/globals';
-import { parseVerifyOutput } from '../../../../src/io/postgres/wal/verify.ts';
+import { parseVerifyOutput } from '#io/postgres/wal/verify.ts';
 
 const invalid = (missing: number, changed: number, other: number) =>
   `invalid, total files checked: 9, total valid files: 8\n    missing: ${missing}, checksum invalid: ${changed}, size invalid: 0, other: ${other}`;

@@ -1,11 +1,11 @@
 import { expect, test } from '@jest/globals';
-import { chooseMoment, type SnapshotTaker } from '../../../../src/protocols/canton/orderer/moment.ts';
-import { predictRestart } from '../../../../src/protocols/canton/orderer/restart.ts';
-import { queryRestartState } from '../../../../src/protocols/canton/orderer/state.ts';
-import { createSeededRandom, type SeededRandom } from '../../../support/seeded-random.ts';
-import { listSeeds } from '../../../support/seeds.ts';
-import { OrdererModel, type Outcome, type Progress } from '../../../support/sets/orderer-model.ts';
-import { queryRows, type Tables } from '../../../support/sets/row-facts.ts';
+import { chooseMoment, type SnapshotTaker } from '#protocols/canton/orderer/moment.ts';
+import { predictRestart } from '#protocols/canton/orderer/restart.ts';
+import { queryRestartState } from '#protocols/canton/orderer/state.ts';
+import { createSeededRandom, type SeededRandom } from '#test/support/seeded-random.ts';
+import { listSeeds } from '#test/support/seeds.ts';
+import { OrdererModel, type Outcome, type Progress } from '#test/support/sets/orderer-model.ts';
+import { queryRows, type Tables } from '#test/support/sets/row-facts.ts';
 
 const NETWORKS = [
   { name: 'a synchronizer with new parties', isSuccessor: false, changeRate: 0.05 },

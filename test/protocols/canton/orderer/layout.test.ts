@@ -1,10 +1,10 @@
 import { expect, test } from '@jest/globals';
-import { findNodeListProblems, getComponents } from '../../../../src/config/order.ts';
-import { getLayout } from '../../../../src/config/sections/layout.ts';
-import { assertSharedBackupsKeepOrder, sortIntoWaves } from '../../../../src/core/sets/waves.ts';
-import { canton } from '../../../../src/protocols/canton/canton.ts';
-import { listLayoutWarnings, listPairedDumps } from '../../../../src/protocols/canton/orderer/layout.ts';
-import { CantonNode } from '../../../../src/protocols/canton/quiesce.ts';
+import { findNodeListProblems, getComponents } from '#config/order.ts';
+import { getLayout } from '#config/sections/layout.ts';
+import { assertSharedBackupsKeepOrder, sortIntoWaves } from '#core/sets/waves.ts';
+import { canton } from '#protocols/canton/canton.ts';
+import { listLayoutWarnings, listPairedDumps } from '#protocols/canton/orderer/layout.ts';
+import { CantonNode } from '#protocols/canton/quiesce.ts';
 
 /** Each gives a component on the server with this name. */
 const KINDS = {

@@ -1,12 +1,12 @@
 import { describe, expect, test } from '@jest/globals';
-import { describeForkRisk, describeRestartProblem } from '../../../../src/protocols/canton/orderer/advice.ts';
+import { describeForkRisk, describeRestartProblem } from '#protocols/canton/orderer/advice.ts';
 import {
   findForkRisks,
   findRestartProblems,
   listQuorumPairs,
   type SynchronizerPart,
-} from '../../../../src/protocols/canton/orderer/outlook.ts';
-import { hasPeerWithBlocks } from '../../../../src/protocols/canton/orderer/restart.ts';
+} from '#protocols/canton/orderer/outlook.ts';
+import { hasPeerWithBlocks } from '#protocols/canton/orderer/restart.ts';
 
 const getScope = (serial: number): string => `net::1220::35-${serial}`;
 

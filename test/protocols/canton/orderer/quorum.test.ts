@@ -1,13 +1,13 @@
 import { expect, test } from '@jest/globals';
-import { findBlockDifference } from '../../../../src/protocols/canton/orderer/blocks.ts';
+import { findBlockDifference } from '#protocols/canton/orderer/blocks.ts';
 import {
   canJoinSurvivors,
   findQuorumProblem,
   hasBlocksFor,
   type Standing,
   selectFirstToStart,
-} from '../../../../src/protocols/canton/orderer/quorum.ts';
-import { predictRestart } from '../../../../src/protocols/canton/orderer/restart.ts';
+} from '#protocols/canton/orderer/quorum.ts';
+import { predictRestart } from '#protocols/canton/orderer/restart.ts';
 
 const at = (...heights: number[]): Standing[] =>
   heights.map((height, index) => ({ id: `s${index + 1}`, height, decided: height, epoch: Math.floor(height / 40) }));

@@ -1,13 +1,9 @@
 import { globSync, readFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { expect, test } from '@jest/globals';
-import { getSilenceSeconds, predictRestart } from '../../../../src/protocols/canton/orderer/restart.ts';
-import {
-  buildRestartNotes,
-  parseRestartNotes,
-  queryRestartState,
-} from '../../../../src/protocols/canton/orderer/state.ts';
-import { queryRows, type Tables } from '../../../support/sets/row-facts.ts';
+import { getSilenceSeconds, predictRestart } from '#protocols/canton/orderer/restart.ts';
+import { buildRestartNotes, parseRestartNotes, queryRestartState } from '#protocols/canton/orderer/state.ts';
+import { queryRows, type Tables } from '#test/support/sets/row-facts.ts';
 
 interface Recording {
   readonly outcome: 'starts' | 'silent' | 'hangs-at-start' | 'hangs-at-epoch-end';

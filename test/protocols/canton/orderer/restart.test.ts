@@ -1,14 +1,14 @@
 import { describe, expect, test } from '@jest/globals';
-import type { KnownReading } from '../../../../src/core/sets/positions.ts';
-import { getQuorumSize } from '../../../../src/core/sets/quorums.ts';
+import type { KnownReading } from '#core/sets/positions.ts';
+import { getQuorumSize } from '#core/sets/quorums.ts';
 import {
   getSilenceSeconds,
   hasPeerWithBlocks,
   predictRestart,
   type RestartInput,
   type RestoredPair,
-} from '../../../../src/protocols/canton/orderer/restart.ts';
-import type { OrdererState, SequencerState } from '../../../../src/protocols/canton/orderer/state.ts';
+} from '#protocols/canton/orderer/restart.ts';
+import type { OrdererState, SequencerState } from '#protocols/canton/orderer/state.ts';
 
 /** Epoch 3 has the blocks 30 to 39, and epoch 4 ends with block 49. */
 const EPOCH = { number: 3, firstBlock: 30, length: 10, topologyTime: '1000000' };

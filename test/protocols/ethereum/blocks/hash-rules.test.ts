@@ -1,13 +1,10 @@
 import { type Input, RLP } from '@ethereumjs/rlp';
 import { beforeAll, describe, expect, test } from '@jest/globals';
-import { computeBlockHash } from '../../../../src/protocols/ethereum/blocks/hash.ts';
-import { getCandidateHashRules, type HashRule } from '../../../../src/protocols/ethereum/blocks/hash-rules.ts';
-import { createKeccak256, type Keccak, toHex } from '../../../../src/protocols/ethereum/blocks/keccak.ts';
-import {
-  createEmptyBlockLayout,
-  parseHeaderOffsetsIntoLayout,
-} from '../../../../src/protocols/ethereum/blocks/layout.ts';
-import { BlockDamaged } from '../../../../src/protocols/ethereum/errors.ts';
+import { computeBlockHash } from '#protocols/ethereum/blocks/hash.ts';
+import { getCandidateHashRules, type HashRule } from '#protocols/ethereum/blocks/hash-rules.ts';
+import { createKeccak256, type Keccak, toHex } from '#protocols/ethereum/blocks/keccak.ts';
+import { createEmptyBlockLayout, parseHeaderOffsetsIntoLayout } from '#protocols/ethereum/blocks/layout.ts';
+import { BlockDamaged } from '#protocols/ethereum/errors.ts';
 
 let keccak: Keccak;
 beforeAll(async () => {

@@ -1,22 +1,19 @@
 import { type Input, RLP } from '@ethereumjs/rlp';
 import { beforeAll, describe, expect, test } from '@jest/globals';
-import {
-  createJsonToRlpBlockRebuilder,
-  type RebuildBlock,
-} from '../../../../src/protocols/ethereum/blocks/json-block.ts';
-import { createKeccak256 } from '../../../../src/protocols/ethereum/blocks/keccak.ts';
-import { encodeRlp, type RlpItem } from '../../../../src/protocols/ethereum/blocks/rlp-write.ts';
-import { createBlockSplitter } from '../../../../src/protocols/ethereum/blocks/splitter.ts';
-import { toBlockJson, toOmmerJson } from '../../../fakes/chain/block-json.ts';
-import { indexBlocks } from '../../../fakes/chain/blocks.ts';
-import { describeRecordedChains, readRecordedChain } from '../../../support/chain/recordings.ts';
+import { createJsonToRlpBlockRebuilder, type RebuildBlock } from '#protocols/ethereum/blocks/json-block.ts';
+import { createKeccak256 } from '#protocols/ethereum/blocks/keccak.ts';
+import { encodeRlp, type RlpItem } from '#protocols/ethereum/blocks/rlp-write.ts';
+import { createBlockSplitter } from '#protocols/ethereum/blocks/splitter.ts';
+import { toBlockJson, toOmmerJson } from '#test/fakes/chain/block-json.ts';
+import { indexBlocks } from '#test/fakes/chain/blocks.ts';
+import { describeRecordedChains, readRecordedChain } from '#test/support/chain/recordings.ts';
 import {
   buildIbft2Seal,
   buildIbftSeal,
   buildQbftSeal,
   buildToyChain,
   type ToyBlock,
-} from '../../../support/chain/toy-chain.ts';
+} from '#test/support/chain/toy-chain.ts';
 
 let rebuild: RebuildBlock;
 beforeAll(async () => {

@@ -1,5 +1,5 @@
 import { beforeAll, describe, expect, test } from '@jest/globals';
-import { createKeccak256, type Keccak, toHex } from '../../../../src/protocols/ethereum/blocks/keccak.ts';
+import { createKeccak256, type Keccak, toHex } from '#protocols/ethereum/blocks/keccak.ts';
 
 let keccak: Keccak;
 beforeAll(async () => {

@@ -1,16 +1,12 @@
 import { type Input, RLP } from '@ethereumjs/rlp';
 import { beforeAll, describe, expect, test } from '@jest/globals';
 import * as fc from 'fast-check';
-import { createKeccak256, type Keccak } from '../../../../src/protocols/ethereum/blocks/keccak.ts';
-import {
-  countKeyNibbles,
-  getKeyNibble,
-  toItemIndexFromKeyOrder,
-} from '../../../../src/protocols/ethereum/blocks/list-keys.ts';
-import { createListRootHasher, type ListRoot } from '../../../../src/protocols/ethereum/blocks/list-root.ts';
-import { readItemOffsets } from '../../../../src/protocols/ethereum/blocks/rlp.ts';
-import { BlockDamaged } from '../../../../src/protocols/ethereum/errors.ts';
-import { computeReferenceListRoot } from '../../../support/chain/toy-chain.ts';
+import { createKeccak256, type Keccak } from '#protocols/ethereum/blocks/keccak.ts';
+import { countKeyNibbles, getKeyNibble, toItemIndexFromKeyOrder } from '#protocols/ethereum/blocks/list-keys.ts';
+import { createListRootHasher, type ListRoot } from '#protocols/ethereum/blocks/list-root.ts';
+import { readItemOffsets } from '#protocols/ethereum/blocks/rlp.ts';
+import { BlockDamaged } from '#protocols/ethereum/errors.ts';
+import { computeReferenceListRoot } from '#test/support/chain/toy-chain.ts';
 
 let keccak: Keccak;
 let rootOf: ListRoot;

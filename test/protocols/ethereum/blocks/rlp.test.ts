@@ -8,8 +8,8 @@ import {
   readItemOffsets,
   readRlpInteger,
   writeRlpPrefix,
-} from '../../../../src/protocols/ethereum/blocks/rlp.ts';
-import { RlpInvalid } from '../../../../src/protocols/ethereum/errors.ts';
+} from '#protocols/ethereum/blocks/rlp.ts';
+import { RlpInvalid } from '#protocols/ethereum/errors.ts';
 
 const bytes = (hex: string): Uint8Array => Buffer.from(hex, 'hex');
 const { item } = fc.letrec<{ item: Input }>((tie) => ({

@@ -1,8 +1,8 @@
 import { MerklePatriciaTrie } from '@ethereumjs/mpt';
 import { describe, expect, test } from '@jest/globals';
 import * as fc from 'fast-check';
-import { createKeccak256 } from '../../../../src/protocols/ethereum/blocks/keccak.ts';
-import { computeTrieRoot } from '../../../../src/protocols/ethereum/blocks/trie-root.ts';
+import { createKeccak256 } from '#protocols/ethereum/blocks/keccak.ts';
+import { computeTrieRoot } from '#protocols/ethereum/blocks/trie-root.ts';
 
 describe('the root of a trie', () => {
   test('a Merkle tree’s root hash matches the EthereumJS library for any keys of equal length, also repeated ones', async () => {

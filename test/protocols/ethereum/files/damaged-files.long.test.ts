@@ -5,12 +5,12 @@ import { join } from 'node:path';
 import { gzipSync, zstdCompressSync } from 'node:zlib';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 import * as fc from 'fast-check';
-import { LedgerholdError } from '../../../../src/core/errors.ts';
-import { createKeccak256, type Keccak } from '../../../../src/protocols/ethereum/blocks/keccak.ts';
-import { verifyInputFile } from '../../../../src/protocols/ethereum/files/verify-given-file.ts';
-import { writeTar } from '../../../support/chain/tar.ts';
-import { buildToyChain, buildToyTransactions } from '../../../support/chain/toy-chain.ts';
-import { IS_LONG_RUN } from '../../../support/seeds.ts';
+import { LedgerholdError } from '#core/errors.ts';
+import { createKeccak256, type Keccak } from '#protocols/ethereum/blocks/keccak.ts';
+import { verifyInputFile } from '#protocols/ethereum/files/verify-given-file.ts';
+import { writeTar } from '#test/support/chain/tar.ts';
+import { buildToyChain, buildToyTransactions } from '#test/support/chain/toy-chain.ts';
+import { IS_LONG_RUN } from '#test/support/seeds.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'ledgerhold-damaged-'));
 afterAll(() => rmSync(folder, { recursive: true }));

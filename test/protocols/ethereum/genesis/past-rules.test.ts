@@ -1,5 +1,5 @@
 import { expect, test } from '@jest/globals';
-import { listChangedRules } from '../../../../src/protocols/ethereum/genesis/past-rules.ts';
+import { listChangedRules } from '#protocols/ethereum/genesis/past-rules.ts';
 
 const HEAD = { block: 100, time: 1_700_000_000 };
 const BASE = { chainId: 7, berlinBlock: 0, qbft: { blockperiodseconds: 2 } };

@@ -1,17 +1,10 @@
 import { type Input, RLP } from '@ethereumjs/rlp';
 import { describe, expect, test } from '@jest/globals';
-import { FIELD } from '../../../../src/protocols/ethereum/blocks/layout.ts';
-import { describeBesuIncompatibility } from '../../../../src/protocols/ethereum/restore/besu-versions.ts';
-import { findLiveRulesDifferingFromGenesis } from '../../../../src/protocols/ethereum/restore/rules.ts';
-import {
-  assessBlocks,
-  listOutcomes,
-  RAISED,
-  RULE_CASES,
-  SHANGHAI,
-  withQbft,
-} from '../../../support/chain/rule-cases.ts';
-import { buildRuleChain, type Config, type History, START } from '../../../support/chain/rule-chain.ts';
+import { FIELD } from '#protocols/ethereum/blocks/layout.ts';
+import { describeBesuIncompatibility } from '#protocols/ethereum/restore/besu-versions.ts';
+import { findLiveRulesDifferingFromGenesis } from '#protocols/ethereum/restore/rules.ts';
+import { assessBlocks, listOutcomes, RAISED, RULE_CASES, SHANGHAI, withQbft } from '#test/support/chain/rule-cases.ts';
+import { buildRuleChain, type Config, type History, START } from '#test/support/chain/rule-chain.ts';
 
 async function assessOnBesu(config: Config, history: History, change = (blocks: Uint8Array[]) => blocks) {
   const { genesis, blocks } = buildRuleChain(config, history);

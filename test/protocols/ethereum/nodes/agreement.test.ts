@@ -1,8 +1,8 @@
 import { describe, expect, test } from '@jest/globals';
 import * as fc from 'fast-check';
-import { NodeUnavailable } from '../../../../src/core/chain/chain.ts';
-import { type AgreementProps, findHighestAgreedBlock } from '../../../../src/protocols/ethereum/nodes/agreement.ts';
-import type { ChainNode } from '../../../../src/protocols/ethereum/nodes/chain-node.ts';
+import { NodeUnavailable } from '#core/chain/chain.ts';
+import { type AgreementProps, findHighestAgreedBlock } from '#protocols/ethereum/nodes/agreement.ts';
+import type { ChainNode } from '#protocols/ethereum/nodes/chain-node.ts';
 
 const clock = { now: () => new Date('2026-11-01T00:00:00Z') };
 const hash = (branch: number, number: number) =>

@@ -1,15 +1,15 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { beforeAll, describe, expect, test } from '@jest/globals';
-import { createGuardedHttp, type Http } from '../../../../src/io/http/http.ts';
-import { createOriginAllowlist } from '../../../../src/io/http/http-guard.ts';
-import type { Client } from '../../../../src/protocols/ethereum/clients.ts';
-import { openChainNode } from '../../../../src/protocols/ethereum/nodes/chain-node.ts';
-import type { BlockFault } from '../../../fakes/chain/block-faults.ts';
-import type { Dialect } from '../../../fakes/chain/ethereum-dialects.ts';
-import type { CallFault, EthereumNodeOptions } from '../../../fakes/chain/ethereum-node.ts';
-import { type ObservedNode, SECRET_PATH, startObservedNode } from '../../../support/chain/nodes.ts';
-import { buildToyChain, type ToyChain } from '../../../support/chain/toy-chain.ts';
-import { captureRejection, dumpError } from '../../../support/errors.ts';
+import { createGuardedHttp, type Http } from '#io/http/http.ts';
+import { createOriginAllowlist } from '#io/http/http-guard.ts';
+import type { Client } from '#protocols/ethereum/clients.ts';
+import { openChainNode } from '#protocols/ethereum/nodes/chain-node.ts';
+import type { BlockFault } from '#test/fakes/chain/block-faults.ts';
+import type { Dialect } from '#test/fakes/chain/ethereum-dialects.ts';
+import type { CallFault, EthereumNodeOptions } from '#test/fakes/chain/ethereum-node.ts';
+import { type ObservedNode, SECRET_PATH, startObservedNode } from '#test/support/chain/nodes.ts';
+import { buildToyChain, type ToyChain } from '#test/support/chain/toy-chain.ts';
+import { captureRejection, dumpError } from '#test/support/errors.ts';
 
 const COUNT = 300;
 let chain: ToyChain;

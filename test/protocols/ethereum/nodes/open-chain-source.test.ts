@@ -1,5 +1,5 @@
 import { expect, test } from '@jest/globals';
-import { openChainNodes } from '../../../../src/protocols/ethereum/nodes/open-chain-source.ts';
+import { openChainNodes } from '#protocols/ethereum/nodes/open-chain-source.ts';
 
 test('two validator URLs count as one if one has the other’s IP, but not if two hostnames share an IP', async () => {
   const addresses: Readonly<Record<string, string>> = {

@@ -1,9 +1,9 @@
 import { beforeAll, expect, test } from '@jest/globals';
-import { createGuardedHttp, type Http, type HttpResponse } from '../../../../src/io/http/http.ts';
-import { createOriginAllowlist } from '../../../../src/io/http/http-guard.ts';
-import { openChainNode } from '../../../../src/protocols/ethereum/nodes/chain-node.ts';
-import { startFakeEthereumNode } from '../../../fakes/chain/ethereum-node.ts';
-import { buildToyChain, type ToyChain } from '../../../support/chain/toy-chain.ts';
+import { createGuardedHttp, type Http, type HttpResponse } from '#io/http/http.ts';
+import { createOriginAllowlist } from '#io/http/http-guard.ts';
+import { openChainNode } from '#protocols/ethereum/nodes/chain-node.ts';
+import { startFakeEthereumNode } from '#test/fakes/chain/ethereum-node.ts';
+import { buildToyChain, type ToyChain } from '#test/support/chain/toy-chain.ts';
 
 const COUNT = 600;
 let chain: ToyChain;

@@ -1,8 +1,8 @@
 import { expect, test } from '@jest/globals';
-import { createBlockSplitter } from '../../../../src/protocols/ethereum/blocks/splitter.ts';
-import type { Dialect } from '../../../fakes/chain/ethereum-dialects.ts';
-import { startObservedNode } from '../../../support/chain/nodes.ts';
-import { describeRecordedChains, readRecordedChain } from '../../../support/chain/recordings.ts';
+import { createBlockSplitter } from '#protocols/ethereum/blocks/splitter.ts';
+import type { Dialect } from '#test/fakes/chain/ethereum-dialects.ts';
+import { startObservedNode } from '#test/support/chain/nodes.ts';
+import { describeRecordedChains, readRecordedChain } from '#test/support/chain/recordings.ts';
 
 function blocksOf(file: string): Uint8Array[] {
   const blocks: Uint8Array[] = [];

@@ -2,7 +2,7 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, test } from '@jest/globals';
-import { importWithAgent, SLOW_IMPORT } from '../../../../src/protocols/ethereum/restore/besu-agent.ts';
+import { importWithAgent, SLOW_IMPORT } from '#protocols/ethereum/restore/besu-agent.ts';
 
 const work = mkdtempSync(join(tmpdir(), 'ledgerhold agent-'));
 const jar = join(work, 'ledgerhold-agent.jar');

@@ -1,8 +1,8 @@
 import { expect, test } from '@jest/globals';
-import type { Client } from '../../../../src/protocols/ethereum/clients.ts';
-import { findClientProcesses, parseProcessList } from '../../../../src/protocols/ethereum/restore/client-process.ts';
-import { formatProcessList } from '../../../support/chain/process-list.ts';
-import { testTextWithDamage } from '../../../support/damage.ts';
+import type { Client } from '#protocols/ethereum/clients.ts';
+import { findClientProcesses, parseProcessList } from '#protocols/ethereum/restore/client-process.ts';
+import { formatProcessList } from '#test/support/chain/process-list.ts';
+import { testTextWithDamage } from '#test/support/damage.ts';
 
 test('the words of a process keep their spaces, line ends and empty values', () => {
   const argv = ['geth', '--identity', 'a b\nCmdline: c', '', 'ü'.repeat(100)];

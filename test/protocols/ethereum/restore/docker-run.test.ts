@@ -1,10 +1,6 @@
 import { expect, test } from '@jest/globals';
-import {
-  buildDockerRun,
-  placeOwnPaths,
-  toContainerWord,
-} from '../../../../src/protocols/ethereum/restore/docker-run.ts';
-import { formatForNode, NODE_DATADIR } from '../../../../src/protocols/ethereum/restore/node-command.ts';
+import { buildDockerRun, placeOwnPaths, toContainerWord } from '#protocols/ethereum/restore/docker-run.ts';
+import { formatForNode, NODE_DATADIR } from '#protocols/ethereum/restore/node-command.ts';
 
 test('a folder is mounted once, and only whole names are rewritten', () => {
   const own = placeOwnPaths(['/srv/data', '/srv/data/temp'], ['/srv/data/temp/g.json', '/srv/g.json']);

@@ -1,12 +1,9 @@
 import { describe, expect, test } from '@jest/globals';
-import { createKeccak256 } from '../../../../src/protocols/ethereum/blocks/keccak.ts';
-import { encodeRlp } from '../../../../src/protocols/ethereum/blocks/rlp-write.ts';
-import { splitBlocks } from '../../../../src/protocols/ethereum/blocks/split-blocks.ts';
-import {
-  findGenesisDifferences,
-  findUnsupportedConsensusProblem,
-} from '../../../../src/protocols/ethereum/restore/genesis-check.ts';
-import { readFixture } from '../../../support/fixtures.ts';
+import { createKeccak256 } from '#protocols/ethereum/blocks/keccak.ts';
+import { encodeRlp } from '#protocols/ethereum/blocks/rlp-write.ts';
+import { splitBlocks } from '#protocols/ethereum/blocks/split-blocks.ts';
+import { findGenesisDifferences, findUnsupportedConsensusProblem } from '#protocols/ethereum/restore/genesis-check.ts';
+import { readFixture } from '#test/support/fixtures.ts';
 
 const keccak = await createKeccak256();
 

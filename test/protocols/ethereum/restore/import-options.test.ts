@@ -1,13 +1,13 @@
 import { expect, test } from '@jest/globals';
-import type { Client } from '../../../../src/protocols/ethereum/clients.ts';
-import { parseConfigFile } from '../../../../src/protocols/ethereum/restore/config-entries.ts';
+import type { Client } from '#protocols/ethereum/clients.ts';
+import { parseConfigFile } from '#protocols/ethereum/restore/config-entries.ts';
 import {
   replaceConfigFile,
   selectImportConfig,
   selectImportOptions,
-} from '../../../../src/protocols/ethereum/restore/import-options.ts';
-import { findOptionUse } from '../../../../src/protocols/ethereum/restore/known-options.ts';
-import { listReferencedFiles } from '../../../../src/protocols/ethereum/restore/referenced-files.ts';
+} from '#protocols/ethereum/restore/import-options.ts';
+import { findOptionUse } from '#protocols/ethereum/restore/known-options.ts';
+import { listReferencedFiles } from '#protocols/ethereum/restore/referenced-files.ts';
 
 const toOptions = (commandLine: string, environment = {}) => ({ args: commandLine.split(' '), environment });
 

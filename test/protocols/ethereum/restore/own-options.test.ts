@@ -1,5 +1,5 @@
 import { expect, test } from '@jest/globals';
-import { CLIENT_COMMANDS } from '../../../../src/protocols/ethereum/restore/client-commands.ts';
+import { CLIENT_COMMANDS } from '#protocols/ethereum/restore/client-commands.ts';
 
 const { besu, geth } = CLIENT_COMMANDS;
 

@@ -2,8 +2,8 @@ import { expect, test } from '@jest/globals';
 import {
   createPrivateTransactionScanner,
   detectTesseraLinkSetting,
-} from '../../../../src/protocols/ethereum/restore/private-state.ts';
-import { buildToyChain, buildToyTransactions } from '../../../support/chain/toy-chain.ts';
+} from '#protocols/ethereum/restore/private-state.ts';
+import { buildToyChain, buildToyTransactions } from '#test/support/chain/toy-chain.ts';
 
 const HASH = new Uint8Array(64).fill(7);
 const precompile = (last: number) => Uint8Array.from({ length: 20 }, (_, n) => (n === 19 ? last : 0));

@@ -1,13 +1,13 @@
 import { describe, expect, test } from '@jest/globals';
-import type { FileCompression } from '../../../../src/core/chain/chain.ts';
-import { Sha256 } from '../../../../src/core/names.ts';
-import type { PlannedChainFile } from '../../../../src/core/restore/chain-plan.ts';
-import { createLastBlockTracker } from '../../../../src/protocols/ethereum/blocks/last-block.ts';
-import type { Client } from '../../../../src/protocols/ethereum/clients.ts';
-import { CLIENT_COMMANDS } from '../../../../src/protocols/ethereum/restore/client-commands.ts';
-import { convertLegacyIstanbulGenesisForImport } from '../../../../src/protocols/ethereum/restore/genesis.ts';
-import { buildManualRestoreSteps } from '../../../../src/protocols/ethereum/restore/restore.ts';
-import { readFixture } from '../../../support/fixtures.ts';
+import type { FileCompression } from '#core/chain/chain.ts';
+import { Sha256 } from '#core/names.ts';
+import type { PlannedChainFile } from '#core/restore/chain-plan.ts';
+import { createLastBlockTracker } from '#protocols/ethereum/blocks/last-block.ts';
+import type { Client } from '#protocols/ethereum/clients.ts';
+import { CLIENT_COMMANDS } from '#protocols/ethereum/restore/client-commands.ts';
+import { convertLegacyIstanbulGenesisForImport } from '#protocols/ethereum/restore/genesis.ts';
+import { buildManualRestoreSteps } from '#protocols/ethereum/restore/restore.ts';
+import { readFixture } from '#test/support/fixtures.ts';
 
 const digest = Sha256.parse('ab'.repeat(32));
 

@@ -1,9 +1,6 @@
 import { describe, expect, test } from '@jest/globals';
-import {
-  chooseImportMethod,
-  isQuorumWithoutConsensusEngine,
-} from '../../../../src/protocols/ethereum/restore/import-method.ts';
-import { findLiveRulesDifferingFromGenesis } from '../../../../src/protocols/ethereum/restore/rules.ts';
+import { chooseImportMethod, isQuorumWithoutConsensusEngine } from '#protocols/ethereum/restore/import-method.ts';
+import { findLiveRulesDifferingFromGenesis } from '#protocols/ethereum/restore/rules.ts';
 
 const NOBODY = `0x${'0'.repeat(40)}`;
 const SOMEBODY = `0x${'aB'.repeat(20)}`;

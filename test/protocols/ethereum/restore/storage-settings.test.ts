@@ -1,10 +1,10 @@
 import { expect, test } from '@jest/globals';
-import type { Client } from '../../../../src/protocols/ethereum/clients.ts';
+import type { Client } from '#protocols/ethereum/clients.ts';
 import {
   listStorageDifferences,
   readImportSettings,
   readStorageSettings,
-} from '../../../../src/protocols/ethereum/restore/storage-settings.ts';
+} from '#protocols/ethereum/restore/storage-settings.ts';
 
 const toOptions = (line: string) => ({ args: line.split(' ').filter(Boolean), environment: {} });
 

@@ -1,6 +1,6 @@
 import { describe, expect, test } from '@jest/globals';
-import type { Client } from '../../../../src/protocols/ethereum/clients.ts';
-import { selectTestedOptions } from '../../../../src/protocols/ethereum/restore/test-options.ts';
+import type { Client } from '#protocols/ethereum/clients.ts';
+import { selectTestedOptions } from '#protocols/ethereum/restore/test-options.ts';
 
 function select(client: Client, commandLine: string, environment = {}, text?: string) {
   const config = text === undefined ? undefined : { name: 'node.toml', text, copy: 'copy.toml' };

@@ -1,9 +1,9 @@
 import { readFile } from 'node:fs/promises';
 import { expect, test } from '@jest/globals';
-import { startClique } from '../../../support/chain/clique.ts';
-import { createTempFolder, describeWithGeth, waitForBlock } from '../../../support/chain/geth.ts';
-import { verifySealedChain } from '../../../support/chain/sealed-chain.ts';
-import { pollUntilDefined } from '../../../support/processes.ts';
+import { startClique } from '#test/support/chain/clique.ts';
+import { createTempFolder, describeWithGeth, waitForBlock } from '#test/support/chain/geth.ts';
+import { verifySealedChain } from '#test/support/chain/sealed-chain.ts';
+import { pollUntilDefined } from '#test/support/processes.ts';
 
 describeWithGeth('1.13.15', 'the block signatures of a real Clique network', (binary) => {
   test('block signatures on a Clique (proof-of-authority) chain verify while one signer is voted out', async () => {

@@ -1,11 +1,6 @@
 import { expect, test } from '@jest/globals';
-import {
-  buildSealedChain,
-  createMembers,
-  type Sealing,
-  verifySealedChain,
-} from '../../../support/chain/sealed-chain.ts';
-import { IS_LONG_RUN } from '../../../support/seeds.ts';
+import { buildSealedChain, createMembers, type Sealing, verifySealedChain } from '#test/support/chain/sealed-chain.ts';
+import { IS_LONG_RUN } from '#test/support/seeds.ts';
 
 const CONFIG: Readonly<Record<Sealing, object>> = {
   qbft: { qbft: {} },

@@ -1,7 +1,7 @@
 import { expect, test } from '@jest/globals';
-import { computeQuorum, parseConsensus } from '../../../../src/protocols/ethereum/seals/consensus.ts';
-import { createValidatorSet } from '../../../../src/protocols/ethereum/seals/validators.ts';
-import { buildSealedChain, createMembers, verifySealedChain } from '../../../support/chain/sealed-chain.ts';
+import { computeQuorum, parseConsensus } from '#protocols/ethereum/seals/consensus.ts';
+import { createValidatorSet } from '#protocols/ethereum/seals/validators.ts';
+import { buildSealedChain, createMembers, verifySealedChain } from '#test/support/chain/sealed-chain.ts';
 
 test.each([
   [2, 2],

@@ -1,7 +1,7 @@
 import { describe, expect, test } from '@jest/globals';
-import { splitBlocks } from '../../../../src/protocols/ethereum/blocks/split-blocks.ts';
-import { verifySealedChain } from '../../../support/chain/sealed-chain.ts';
-import { readFixture } from '../../../support/fixtures.ts';
+import { splitBlocks } from '#protocols/ethereum/blocks/split-blocks.ts';
+import { verifySealedChain } from '#test/support/chain/sealed-chain.ts';
+import { readFixture } from '#test/support/fixtures.ts';
 
 const json = <T extends object>(name: string): T => JSON.parse(readFixture(`private-chains/${name}`).toString()) as T;
 

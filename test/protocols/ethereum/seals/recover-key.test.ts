@@ -1,14 +1,14 @@
 import { randomBytes } from 'node:crypto';
 import { beforeAll, describe, expect, test } from '@jest/globals';
-import { createKeccak256, type Keccak } from '../../../../src/protocols/ethereum/blocks/keccak.ts';
-import { createBlockVerifier } from '../../../../src/protocols/ethereum/blocks/verify-blocks.ts';
-import { readHeaderSeals } from '../../../../src/protocols/ethereum/seals/read-seals.ts';
-import { loadNativeKeyRecovery } from '../../../../src/protocols/ethereum/seals/recover-key.ts';
-import type { RecoverKey } from '../../../../src/protocols/ethereum/seals/signer.ts';
-import { createSignerRecovery } from '../../../../src/protocols/ethereum/seals/signer.ts';
-import { loadWasmKeyRecovery } from '../../../../src/protocols/ethereum/seals/wasm-recovery.ts';
-import { feedVerifier } from '../../../../src/protocols/ethereum/verify-file.ts';
-import { readFixture } from '../../../support/fixtures.ts';
+import { createKeccak256, type Keccak } from '#protocols/ethereum/blocks/keccak.ts';
+import { createBlockVerifier } from '#protocols/ethereum/blocks/verify-blocks.ts';
+import { readHeaderSeals } from '#protocols/ethereum/seals/read-seals.ts';
+import { loadNativeKeyRecovery } from '#protocols/ethereum/seals/recover-key.ts';
+import type { RecoverKey } from '#protocols/ethereum/seals/signer.ts';
+import { createSignerRecovery } from '#protocols/ethereum/seals/signer.ts';
+import { loadWasmKeyRecovery } from '#protocols/ethereum/seals/wasm-recovery.ts';
+import { feedVerifier } from '#protocols/ethereum/verify-file.ts';
+import { readFixture } from '#test/support/fixtures.ts';
 
 /** Only machines with both can compare them. */
 const native = loadNativeKeyRecovery();

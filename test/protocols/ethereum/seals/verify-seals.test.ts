@@ -7,7 +7,7 @@ import {
   type SealedBlock,
   type Sealing,
   verifySealedChain,
-} from '../../../support/chain/sealed-chain.ts';
+} from '#test/support/chain/sealed-chain.ts';
 
 let a: Member | undefined;
 let b: Member | undefined;

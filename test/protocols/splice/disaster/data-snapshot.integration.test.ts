@@ -3,22 +3,22 @@ import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from '@jest/globals';
-import type { LedgerCommandPorts } from '../../../../src/protocols/contracts/ledger-command.ts';
-import { dataSnapshot as verb } from '../../../../src/protocols/splice/disaster/data-snapshot.ts';
-import { type DumpFacts, extractMigrationDump } from '../../../../src/protocols/splice/disaster/dump.ts';
-import { saveDataSnapshot } from '../../../../src/protocols/splice/disaster/fetch-snapshot.ts';
-import { placeSnapshot } from '../../../../src/protocols/splice/disaster/place-snapshot.ts';
-import { removeSnapshot } from '../../../../src/protocols/splice/disaster/remove-snapshot.ts';
-import { SpliceNode } from '../../../../src/protocols/splice/schema.ts';
+import type { LedgerCommandPorts } from '#protocols/contracts/ledger-command.ts';
+import { dataSnapshot as verb } from '#protocols/splice/disaster/data-snapshot.ts';
+import { type DumpFacts, extractMigrationDump } from '#protocols/splice/disaster/dump.ts';
+import { saveDataSnapshot } from '#protocols/splice/disaster/fetch-snapshot.ts';
+import { placeSnapshot } from '#protocols/splice/disaster/place-snapshot.ts';
+import { removeSnapshot } from '#protocols/splice/disaster/remove-snapshot.ts';
+import { SpliceNode } from '#protocols/splice/schema.ts';
 import {
   buildDataSnapshot,
   REFUSALS,
   type SpliceValidator,
   startSpliceValidator,
-} from '../../../fakes/splice-validator.ts';
-import { type CommandFixture, createCommandFixture, readFileMode } from '../../../support/command-fixture.ts';
-import { captureRejection, dumpError } from '../../../support/errors.ts';
-import { buildIdentitiesDump, buildParticipantId } from '../../../support/sets/identities.ts';
+} from '#test/fakes/splice-validator.ts';
+import { type CommandFixture, createCommandFixture, readFileMode } from '#test/support/command-fixture.ts';
+import { captureRejection, dumpError } from '#test/support/errors.ts';
+import { buildIdentitiesDump, buildParticipantId } from '#test/support/sets/identities.ts';
 
 const AT = '2026-12-23T19:12:02Z';
 const unsafe = { user: 'administrator', audience: 'https://canton.network.global' };

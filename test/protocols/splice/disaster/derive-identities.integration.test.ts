@@ -3,15 +3,15 @@ import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from '@jest/globals';
-import type { Manifest } from '../../../../src/core/sets/manifest.ts';
-import { type DumpedRow, readDumpRows } from '../../../../src/io/postgres/dumped-rows.ts';
-import type { DumpCommandPorts } from '../../../../src/protocols/contracts/ledger-command.ts';
-import { deriveIdentities } from '../../../../src/protocols/splice/disaster/derive-identities.ts';
-import { recover } from '../../../../src/protocols/splice/disaster/recover.ts';
-import type { IdentitiesDump } from '../../../../src/protocols/splice/identities-schema.ts';
-import { SpliceNode } from '../../../../src/protocols/splice/schema.ts';
-import { type CommandFixture, createCommandFixture, readFileMode } from '../../../support/command-fixture.ts';
-import { captureRejection, dumpError } from '../../../support/errors.ts';
+import type { Manifest } from '#core/sets/manifest.ts';
+import { type DumpedRow, readDumpRows } from '#io/postgres/dumped-rows.ts';
+import type { DumpCommandPorts } from '#protocols/contracts/ledger-command.ts';
+import { deriveIdentities } from '#protocols/splice/disaster/derive-identities.ts';
+import { recover } from '#protocols/splice/disaster/recover.ts';
+import type { IdentitiesDump } from '#protocols/splice/identities-schema.ts';
+import { SpliceNode } from '#protocols/splice/schema.ts';
+import { type CommandFixture, createCommandFixture, readFileMode } from '#test/support/command-fixture.ts';
+import { captureRejection, dumpError } from '#test/support/errors.ts';
 import {
   bytea,
   DELEGATION,
@@ -25,7 +25,7 @@ import {
   type Rows,
   transaction,
   VETTED_PACKAGES,
-} from '../../../support/sets/participant-rows.ts';
+} from '#test/support/sets/participant-rows.ts';
 
 const fixtures = process.env['LEDGERHOLD_FIXTURES'];
 const testRecorded = fixtures === undefined ? test.skip : test;

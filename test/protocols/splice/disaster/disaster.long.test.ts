@@ -5,12 +5,12 @@ import { join } from 'node:path';
 import { pipeline } from 'node:stream/promises';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
-import { buildDataSnapshot, startSpliceValidator } from '../../../fakes/splice-validator.ts';
-import { type CliFixture, PROGRAM, readText, startCliFixture, waitForResult } from '../../../support/cli/fixture.ts';
-import { readFileMode } from '../../../support/command-fixture.ts';
-import { measurePeakMemory } from '../../../support/memory.ts';
-import { buildIdentitiesDump } from '../../../support/sets/identities.ts';
-import { participant } from '../../../support/sets/participant-rows.ts';
+import { buildDataSnapshot, startSpliceValidator } from '#test/fakes/splice-validator.ts';
+import { type CliFixture, PROGRAM, readText, startCliFixture, waitForResult } from '#test/support/cli/fixture.ts';
+import { readFileMode } from '#test/support/command-fixture.ts';
+import { measurePeakMemory } from '#test/support/memory.ts';
+import { buildIdentitiesDump } from '#test/support/sets/identities.ts';
+import { participant } from '#test/support/sets/participant-rows.ts';
 
 const run = promisify(execFile);
 const fixtures = process.env['LEDGERHOLD_FIXTURES'];

@@ -2,14 +2,14 @@ import { readdir, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from '@jest/globals';
 import { parse } from 'yaml';
-import type { Manifest } from '../../../../src/core/sets/manifest.ts';
-import type { DumpCommandPorts } from '../../../../src/protocols/contracts/ledger-command.ts';
-import { RecoverJson } from '../../../../src/protocols/splice/disaster/json.ts';
-import { recover } from '../../../../src/protocols/splice/disaster/recover.ts';
-import { SpliceNode } from '../../../../src/protocols/splice/schema.ts';
-import { type CommandFixture, createCommandFixture, readFileMode } from '../../../support/command-fixture.ts';
-import { captureRejection, dumpError } from '../../../support/errors.ts';
-import { buildIdentitiesDump, buildKmsDump, buildParticipantId } from '../../../support/sets/identities.ts';
+import type { Manifest } from '#core/sets/manifest.ts';
+import type { DumpCommandPorts } from '#protocols/contracts/ledger-command.ts';
+import { RecoverJson } from '#protocols/splice/disaster/json.ts';
+import { recover } from '#protocols/splice/disaster/recover.ts';
+import { SpliceNode } from '#protocols/splice/schema.ts';
+import { type CommandFixture, createCommandFixture, readFileMode } from '#test/support/command-fixture.ts';
+import { captureRejection, dumpError } from '#test/support/errors.ts';
+import { buildIdentitiesDump, buildKmsDump, buildParticipantId } from '#test/support/sets/identities.ts';
 
 const nodeWith = (more: object = {}): SpliceNode =>
   SpliceNode.parse({

@@ -1,12 +1,12 @@
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from '@jest/globals';
-import type { Facts } from '../../../../src/core/sets/facts.ts';
-import type { LedgerCommandPorts } from '../../../../src/protocols/contracts/ledger-command.ts';
-import { rollForward } from '../../../../src/protocols/splice/disaster/roll-forward.ts';
-import { SpliceNode } from '../../../../src/protocols/splice/schema.ts';
-import { type CommandFixture, createCommandFixture } from '../../../support/command-fixture.ts';
-import { captureRejection } from '../../../support/errors.ts';
-import { type Loopback, serve } from '../../../support/loopback.ts';
-import { buildRows } from '../../../support/sets/canton-facts.ts';
+import type { Facts } from '#core/sets/facts.ts';
+import type { LedgerCommandPorts } from '#protocols/contracts/ledger-command.ts';
+import { rollForward } from '#protocols/splice/disaster/roll-forward.ts';
+import { SpliceNode } from '#protocols/splice/schema.ts';
+import { type CommandFixture, createCommandFixture } from '#test/support/command-fixture.ts';
+import { captureRejection } from '#test/support/errors.ts';
+import { type Loopback, serve } from '#test/support/loopback.ts';
+import { buildRows } from '#test/support/sets/canton-facts.ts';
 
 const LOGICAL = `global-domain::1220${'cd'.repeat(32)}`;
 const OLD = `${LOGICAL}::35-1`;

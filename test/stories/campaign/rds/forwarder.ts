@@ -1,7 +1,7 @@
 import { once } from 'node:events';
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
-import type { Emulator } from '../../../../scripts/emulator/emulator.ts';
-import { resolveEndpoint } from '../../../../scripts/emulator/rds.ts';
+import type { Emulator } from '#scripts/emulator/emulator.ts';
+import { resolveEndpoint } from '#scripts/emulator/rds.ts';
 
 export interface Forwarder extends AsyncDisposable {
   readonly port: number;

@@ -1,8 +1,8 @@
 import { DeleteDBInstanceCommand, RDSClient } from '@aws-sdk/client-rds';
-import { fetchInstance } from '../../../../src/aws/snapshots/describe.ts';
-import type { ExampleApp } from '../../../support/emulators/example-app.ts';
-import type { Component } from '../../../support/emulators/toy-canton.ts';
-import { pollUntilDefined } from '../../../support/processes.ts';
+import { fetchInstance } from '#aws/snapshots/describe.ts';
+import type { ExampleApp } from '#test/support/emulators/example-app.ts';
+import type { Component } from '#test/support/emulators/toy-canton.ts';
+import { pollUntilDefined } from '#test/support/processes.ts';
 
 const POLL_MS = 1000;
 

@@ -1,11 +1,11 @@
 import { randomUUID } from 'node:crypto';
-import { waitFor } from '../../../../scripts/emulator/poll.ts';
-import { createDeploymentExecutionsClient } from '../../../../src/aws/deployment/executions.ts';
-import { getRecoveryMachineName } from '../../../../src/core/aws/deployed-names.ts';
-import { tryParseJson } from '../../../../src/core/parsing/json.ts';
-import { type WorkflowInput, WorkflowReport } from '../../../../src/core/restore/workflow.ts';
-import type { ExampleApp } from '../../../support/emulators/example-app.ts';
-import { ACCOUNT, REGION } from '../../../support/emulators/ministack.ts';
+import { createDeploymentExecutionsClient } from '#aws/deployment/executions.ts';
+import { getRecoveryMachineName } from '#core/aws/deployed-names.ts';
+import { tryParseJson } from '#core/parsing/json.ts';
+import { type WorkflowInput, WorkflowReport } from '#core/restore/workflow.ts';
+import { waitFor } from '#scripts/emulator/poll.ts';
+import type { ExampleApp } from '#test/support/emulators/example-app.ts';
+import { ACCOUNT, REGION } from '#test/support/emulators/ministack.ts';
 
 /** Performs a manual step, given its id and its report. Rejects if a person would not know how. */
 export type PerformStep = (step: string, report: WorkflowReport) => Promise<void>;

@@ -3,9 +3,9 @@ import { mkdtemp, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import * as z from 'zod';
-import { PROGRAM } from '../../../../scripts/demo-aws/prerequisites.ts';
-import { isByHand, ListedStep } from '../../../../src/core/restore/steps.ts';
-import { quoteShellArg } from '../../../../src/core/text/shell-quote.ts';
+import { isByHand, ListedStep } from '#core/restore/steps.ts';
+import { quoteShellArg } from '#core/text/shell-quote.ts';
+import { PROGRAM } from '#scripts/demo-aws/prerequisites.ts';
 
 /** What a person does at a manual step, by its id. */
 export type ManualSteps = Readonly<Record<string, () => unknown>>;

@@ -1,10 +1,10 @@
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, expect, test } from '@jest/globals';
-import { EXIT_CODES } from '../../../../src/cli/exit-codes.ts';
-import { quoteShellArg } from '../../../../src/core/text/shell-quote.ts';
-import { runProgram } from '../../../../src/io/process/program.ts';
-import { runCli } from '../../../support/cli/cli.ts';
+import { EXIT_CODES } from '#cli/exit-codes.ts';
+import { quoteShellArg } from '#core/text/shell-quote.ts';
+import { runProgram } from '#io/process/program.ts';
+import { runCli } from '#test/support/cli/cli.ts';
 import { backUpAtRandomMoment, runDuring } from '../../campaign/moments.ts';
 import { formatRestoreTestConfig, type NetworkPlan, type Role } from './canton-config.ts';
 import { CANTON } from './founding.ts';

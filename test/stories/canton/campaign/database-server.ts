@@ -2,7 +2,7 @@ import { execFile } from 'node:child_process';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import type { Client } from 'pg';
-import { requireServerToolFolder } from '../../../../src/io/postgres/servers/server.ts';
+import { requireServerToolFolder } from '#io/postgres/servers/server.ts';
 import type { Login } from './canton-config.ts';
 
 /** A PostgreSQL server that the nodes reach on 127.0.0.1. */

@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { pollUntilDefined } from '../../../support/processes.ts';
-import type { SeededRandom } from '../../../support/seeded-random.ts';
+import { pollUntilDefined } from '#test/support/processes.ts';
+import type { SeededRandom } from '#test/support/seeded-random.ts';
 import type { Network } from './network.ts';
 import { readHeights } from './orderer-rows.ts';
 

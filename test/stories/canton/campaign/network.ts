@@ -1,6 +1,6 @@
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { pollUntilDefined } from '../../../support/processes.ts';
+import { pollUntilDefined } from '#test/support/processes.ts';
 import {
   formatLiveConfig,
   getNodeName,

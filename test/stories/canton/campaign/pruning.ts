@@ -1,4 +1,4 @@
-import { pollUntilDefined } from '../../../support/processes.ts';
+import { pollUntilDefined } from '#test/support/processes.ts';
 import type { Network } from './network.ts';
 
 const IS_OWN_EVENT_PRUNED =

@@ -1,8 +1,8 @@
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, jest, test } from '@jest/globals';
-import { assertNothingDenied } from '../../../../scripts/demo-aws/check-permissions.ts';
-import { describeWithEmulator } from '../../../support/emulators/emulator.ts';
-import type { ExampleApp } from '../../../support/emulators/example-app.ts';
+import { assertNothingDenied } from '#scripts/demo-aws/check-permissions.ts';
+import { describeWithEmulator } from '#test/support/emulators/emulator.ts';
+import type { ExampleApp } from '#test/support/emulators/example-app.ts';
 import { createSeriesRandom } from '../../campaign/moments.ts';
 import { CANTON, foundNetwork } from './founding.ts';
 import type { Network } from './network.ts';

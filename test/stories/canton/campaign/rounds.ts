@@ -1,9 +1,9 @@
 import { randomUUID } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect } from '@jest/globals';
-import { formatIsoSeconds } from '../../../../src/core/names.ts';
-import { pollUntilDefined } from '../../../support/processes.ts';
-import type { SeededRandom } from '../../../support/seeded-random.ts';
+import { formatIsoSeconds } from '#core/names.ts';
+import { pollUntilDefined } from '#test/support/processes.ts';
+import type { SeededRandom } from '#test/support/seeded-random.ts';
 import { type Activity, backUpAtRandomMoment, runDuring } from '../../campaign/moments.ts';
 import { expectToComeBack } from '../../campaign/report.ts';
 import { type Backup, playRound, type Subject } from '../../campaign/rounds.ts';

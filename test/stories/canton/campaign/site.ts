@@ -1,9 +1,9 @@
 import { mkdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { SetBackupJson } from '../../../../src/features/backup/sets/json.ts';
-import { generateSigningKeyFile } from '../../../../src/local/keys/key-file-signer.ts';
-import { type CliResult, runCli } from '../../../support/cli/cli.ts';
-import { recover } from '../../../support/restore/recover.ts';
+import { SetBackupJson } from '#features/backup/sets/json.ts';
+import { generateSigningKeyFile } from '#local/keys/key-file-signer.ts';
+import { type CliResult, runCli } from '#test/support/cli/cli.ts';
+import { recover } from '#test/support/restore/recover.ts';
 import type { Backup } from '../../campaign/rounds.ts';
 import { followPlan, openShell } from './by-hand.ts';
 import { isParticipant, NODE_ROLES, type Role } from './canton-config.ts';

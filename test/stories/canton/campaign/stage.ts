@@ -1,6 +1,6 @@
 import { join } from 'node:path';
-import { createDatabaseHost, type HostedServer } from '../../../support/postgres/database-host.ts';
-import type { SeededRandom } from '../../../support/seeded-random.ts';
+import { createDatabaseHost, type HostedServer } from '#test/support/postgres/database-host.ts';
+import type { SeededRandom } from '#test/support/seeded-random.ts';
 import { type Activity, createSeriesRandom } from '../../campaign/moments.ts';
 import type { NetworkPlan, Role } from './canton-config.ts';
 import { foundNetwork } from './founding.ts';

@@ -1,5 +1,5 @@
 import { readFile } from 'node:fs/promises';
-import { createAccount } from '../../../fakes/quorum/accounts.ts';
+import { createAccount } from '#test/fakes/quorum/accounts.ts';
 import { VALIDATOR_CONTRACT } from '../genesis.ts';
 import type { ChainConfig, Stage } from './stage.ts';
 

@@ -1,10 +1,10 @@
 import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { RLP } from '@ethereumjs/rlp';
-import { reserveFreePorts } from '../../../../src/io/process/supervised-program.ts';
-import { toHex } from '../../../../src/protocols/ethereum/blocks/keccak.ts';
-import { createAccount, keccak, sign, toBytes, toWord } from '../../../fakes/quorum/accounts.ts';
-import { pollUntilDefined } from '../../../support/processes.ts';
+import { reserveFreePorts } from '#io/process/supervised-program.ts';
+import { toHex } from '#protocols/ethereum/blocks/keccak.ts';
+import { createAccount, keccak, sign, toBytes, toWord } from '#test/fakes/quorum/accounts.ts';
+import { pollUntilDefined } from '#test/support/processes.ts';
 import type { Driver } from '../driver.ts';
 import { buildContract, buildGenesis, CHAIN_ID, VALIDATOR_CONTRACT } from '../genesis.ts';
 import { createNode, type Node } from '../node.ts';

@@ -1,7 +1,7 @@
 import { resolve } from 'node:path';
 import { test } from '@jest/globals';
-import { findGeth } from '../../../support/chain/geth.ts';
-import { findVersitygw } from '../../../support/emulators/versitygw.ts';
+import { findGeth } from '#test/support/chain/geth.ts';
+import { findVersitygw } from '#test/support/emulators/versitygw.ts';
 import { createBesuDriver } from '../besu.ts';
 import { createCliqueDriver } from '../geth.ts';
 import { createGoQuorumDriver } from '../goquorum.ts';

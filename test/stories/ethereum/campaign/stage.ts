@@ -2,7 +2,7 @@ import { copyFile, mkdtemp, readFile, rm, symlink, writeFile } from 'node:fs/pro
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { SeededRandom } from '../../../support/seeded-random.ts';
+import type { SeededRandom } from '#test/support/seeded-random.ts';
 import type { Clock, Driver } from '../driver.ts';
 import { buildContract, VALIDATOR_CONTRACT } from '../genesis.ts';
 import { type Network, startNetwork } from '../network.ts';

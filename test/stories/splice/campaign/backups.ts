@@ -1,4 +1,4 @@
-import type { SeededRandom } from '../../../support/seeded-random.ts';
+import type { SeededRandom } from '#test/support/seeded-random.ts';
 import { backUpAtRandomMoment } from '../../campaign/moments.ts';
 import type { Backup } from '../../campaign/rounds.ts';
 import { NODE } from './deployment.ts';

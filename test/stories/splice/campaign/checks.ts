@@ -1,5 +1,5 @@
 import { expect } from '@jest/globals';
-import { pollUntilDefined } from '../../../support/processes.ts';
+import { pollUntilDefined } from '#test/support/processes.ts';
 import { runDuring } from '../../campaign/moments.ts';
 import { queryInstance } from '../../campaign/rds/instances.ts';
 import type { Site } from './site.ts';

@@ -1,6 +1,6 @@
 import { mkdir, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { runProgram } from '../../../../src/io/process/program.ts';
+import { runProgram } from '#io/process/program.ts';
 import { ADMIN_USER, formatConsole } from './config.ts';
 import type { Programs } from './daemon.ts';
 import { createToken } from './wallet-api.ts';

@@ -1,6 +1,6 @@
 import { mkdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { waitFor } from '../../../../scripts/emulator/poll.ts';
+import { waitFor } from '#scripts/emulator/poll.ts';
 import { createSupervisor } from '../../canton/supervisor.ts';
 import { AUDIENCE } from './config.ts';
 

@@ -1,6 +1,6 @@
-import { NodeName } from '../../../../src/core/names.ts';
-import type { ExampleApp } from '../../../support/emulators/example-app.ts';
-import type { Component } from '../../../support/emulators/toy-canton.ts';
+import { NodeName } from '#core/names.ts';
+import type { ExampleApp } from '#test/support/emulators/example-app.ts';
+import type { Component } from '#test/support/emulators/toy-canton.ts';
 import { startForwarder } from '../../campaign/rds/forwarder.ts';
 import { queryInstance } from '../../campaign/rds/instances.ts';
 import { type Database, VALIDATOR_URL } from './config.ts';

@@ -1,8 +1,8 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect } from '@jest/globals';
-import type { Component } from '../../../support/emulators/toy-canton.ts';
-import { pollUntilDefined } from '../../../support/processes.ts';
-import type { SeededRandom } from '../../../support/seeded-random.ts';
+import type { Component } from '#test/support/emulators/toy-canton.ts';
+import { pollUntilDefined } from '#test/support/processes.ts';
+import type { SeededRandom } from '#test/support/seeded-random.ts';
 import { backUpAtRandomMoment } from '../../campaign/moments.ts';
 import { deleteInstance, queryInstance, waitUntilLogged } from '../../campaign/rds/instances.ts';
 import type { Backup } from '../../campaign/rounds.ts';

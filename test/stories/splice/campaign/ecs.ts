@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { DescribeServicesCommand, ECSClient, UpdateServiceCommand } from '@aws-sdk/client-ecs';
-import type { ExampleApp } from '../../../support/emulators/example-app.ts';
-import type { Component } from '../../../support/emulators/toy-canton.ts';
+import type { ExampleApp } from '#test/support/emulators/example-app.ts';
+import type { Component } from '#test/support/emulators/toy-canton.ts';
 import type { Validator } from './validator.ts';
 
 /** Each service has the name of its component. */

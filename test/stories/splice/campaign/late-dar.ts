@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 import { expect } from '@jest/globals';
-import type { WorkflowReport } from '../../../../src/core/restore/workflow.ts';
+import type { WorkflowReport } from '#core/restore/workflow.ts';
 import { ADMIN_USER, OPERATOR_USER } from './config.ts';
 import { scaleAsPrinted } from './ecs.ts';
 import type { Site } from './site.ts';

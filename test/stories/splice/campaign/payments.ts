@@ -1,6 +1,6 @@
 import { randomUUID } from 'node:crypto';
-import { pollUntilDefined } from '../../../support/processes.ts';
-import type { SeededRandom } from '../../../support/seeded-random.ts';
+import { pollUntilDefined } from '#test/support/processes.ts';
+import type { SeededRandom } from '#test/support/seeded-random.ts';
 import type { WalletUser } from './users.ts';
 import { callUntil, callUntilAccepted, readBalance } from './wallet-api.ts';
 

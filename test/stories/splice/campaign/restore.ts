@@ -1,5 +1,5 @@
 import { expect } from '@jest/globals';
-import type { WorkflowInput, WorkflowReport } from '../../../../src/core/restore/workflow.ts';
+import type { WorkflowInput, WorkflowReport } from '#core/restore/workflow.ts';
 import { queryInstance } from '../../campaign/rds/instances.ts';
 import { recoverByWorkflow } from '../../campaign/rds/workflow.ts';
 import { NODE } from './deployment.ts';

@@ -1,6 +1,6 @@
 import { randomUUID } from 'node:crypto';
 import { expect } from '@jest/globals';
-import type { Component } from '../../../support/emulators/toy-canton.ts';
+import type { Component } from '#test/support/emulators/toy-canton.ts';
 import { queryInstance } from '../../campaign/rds/instances.ts';
 import { expectToComeBack } from '../../campaign/report.ts';
 import { type Backup, playRound } from '../../campaign/rounds.ts';

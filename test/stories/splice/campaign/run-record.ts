@@ -1,8 +1,8 @@
 import { S3Client } from '@aws-sdk/client-s3';
-import { createS3Vault } from '../../../../src/aws/s3/vault.ts';
-import { APP_READING_STEP } from '../../../../src/core/restore/outcome.ts';
-import { readRestoreLog } from '../../../../src/vault/sets/backup-guard.ts';
-import type { ExampleApp } from '../../../support/emulators/example-app.ts';
+import { createS3Vault } from '#aws/s3/vault.ts';
+import { APP_READING_STEP } from '#core/restore/outcome.ts';
+import type { ExampleApp } from '#test/support/emulators/example-app.ts';
+import { readRestoreLog } from '#vault/sets/backup-guard.ts';
 import { NODE } from './deployment.ts';
 
 const formatSeconds = (from: string, to: string): string =>

@@ -1,6 +1,6 @@
-import { findPostgres } from '../../../../scripts/emulator/rds.ts';
-import { ExampleApp } from '../../../support/emulators/example-app.ts';
-import { startMinistack } from '../../../support/emulators/ministack.ts';
+import { findPostgres } from '#scripts/emulator/rds.ts';
+import { ExampleApp } from '#test/support/emulators/example-app.ts';
+import { startMinistack } from '#test/support/emulators/ministack.ts';
 import { OPERATOR_USER, PARTY_HINT } from './config.ts';
 import type { ParticipantConsole } from './console.ts';
 import type { Programs } from './daemon.ts';

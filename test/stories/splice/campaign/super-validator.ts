@@ -1,6 +1,6 @@
 import { join } from 'node:path';
-import { startThrowawayPostgres } from '../../../../src/io/postgres/servers/server.ts';
-import { connectPostgres } from '../../../support/sets/demo-network.ts';
+import { startThrowawayPostgres } from '#io/postgres/servers/server.ts';
+import { connectPostgres } from '#test/support/sets/demo-network.ts';
 import {
   type Database,
   formatSuperValidatorApps,

@@ -1,6 +1,6 @@
 import { expect } from '@jest/globals';
-import type { Notice, WalletBinding } from '../../../../src/core/restore/notices.ts';
-import { pollUntilDefined } from '../../../support/processes.ts';
+import type { Notice, WalletBinding } from '#core/restore/notices.ts';
+import { pollUntilDefined } from '#test/support/processes.ts';
 import { ADMIN_USER } from './config.ts';
 import { callUntil, callUntilAccepted, callValidator, readBalance } from './wallet-api.ts';
 

@@ -1,5 +1,5 @@
 import { join } from 'node:path';
-import type { Component } from '../../../support/emulators/toy-canton.ts';
+import type { Component } from '#test/support/emulators/toy-canton.ts';
 import { type AppSettings, type Database, formatParticipant, formatValidatorApp, VALIDATOR_URL } from './config.ts';
 import { createDaemon, type Daemon, type Programs } from './daemon.ts';
 

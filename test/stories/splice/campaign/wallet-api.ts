@@ -1,7 +1,7 @@
-import { createGuardedHttp } from '../../../../src/io/http/http.ts';
-import { createOriginAllowlist } from '../../../../src/io/http/http-guard.ts';
-import { createTokenProvider } from '../../../../src/io/http/oauth.ts';
-import { pollUntilDefined } from '../../../support/processes.ts';
+import { createGuardedHttp } from '#io/http/http.ts';
+import { createOriginAllowlist } from '#io/http/http-guard.ts';
+import { createTokenProvider } from '#io/http/oauth.ts';
+import { pollUntilDefined } from '#test/support/processes.ts';
 import { ADMIN_USER, AUDIENCE, VALIDATOR_URL } from './config.ts';
 
 export interface Reply {

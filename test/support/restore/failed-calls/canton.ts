@@ -1,4 +1,4 @@
-import { DatabaseUnavailable } from '../../../../src/io/postgres/errors.ts';
+import { DatabaseUnavailable } from '#io/postgres/errors.ts';
 import { loadCantonWorld } from '../canton-fakes.ts';
 import type { Address, CantonWorld } from '../canton-world.ts';
 import { replaceExports } from '../replace-exports.ts';

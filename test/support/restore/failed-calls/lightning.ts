@@ -1,4 +1,4 @@
-import { TargetAway } from '../../../../src/features/lightning/errors.ts';
+import { TargetAway } from '#features/lightning/errors.ts';
 import { createWorld } from '../lightning-lab.ts';
 import type { LightningWorld } from '../lightning-world.ts';
 import { interceptMethod, interceptVault, type SweptRecovery } from './sweep.ts';

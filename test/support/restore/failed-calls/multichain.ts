@@ -1,4 +1,4 @@
-import { RpcUnavailable } from '../../../../src/io/http/json-rpc-errors.ts';
+import { RpcUnavailable } from '#io/http/json-rpc-errors.ts';
 import { createWorld, ctx } from '../multichain-lab.ts';
 import type { MultiChainWorld } from '../multichain-world.ts';
 import { interceptMethod, interceptVault, type SweptRecovery } from './sweep.ts';

@@ -1,7 +1,7 @@
 import { jest } from '@jest/globals';
-import type { Http } from '../../../../src/io/http/http.ts';
-import { HostUnreachable } from '../../../../src/io/http/http-errors.ts';
-import { readAppStatus } from '../../../../src/protocols/splice/app-status.ts';
+import type { Http } from '#io/http/http.ts';
+import { HostUnreachable } from '#io/http/http-errors.ts';
+import { readAppStatus } from '#protocols/splice/app-status.ts';
 import { replaceExports } from '../replace-exports.ts';
 import type { SpliceWorld } from '../splice-world.ts';
 import type { SweptRecovery } from './sweep.ts';

@@ -1,7 +1,7 @@
 import { describe, expect, test } from '@jest/globals';
-import { getErrorMessage, LedgerholdError } from '../../../../src/core/errors.ts';
-import { type Vault, VaultUnavailable } from '../../../../src/core/vault.ts';
-import type { LoopOptions } from '../../../../src/features/restore/loop/loop.ts';
+import { getErrorMessage, LedgerholdError } from '#core/errors.ts';
+import { type Vault, VaultUnavailable } from '#core/vault.ts';
+import type { LoopOptions } from '#features/restore/loop/loop.ts';
 import { drawSample } from '../../seeded-sample.ts';
 import type { World } from '../disturbances.ts';
 

@@ -1,9 +1,9 @@
-import { tryRead } from '../../../../core/errors.ts';
-import type { RestorePlan } from '../../../../core/restore/plan.ts';
-import { mapConcurrent } from '../../../../io/async/map-concurrent.ts';
-import { ignoreGoneDatabase } from '../../../../io/postgres/failures.ts';
-import { withDatabaseServer } from '../../../../io/postgres/servers/database-server.ts';
-import type { Context } from '../../../shared/context.ts';
+import { tryRead } from '#core/errors.ts';
+import type { RestorePlan } from '#core/restore/plan.ts';
+import type { Context } from '#features/shared/context.ts';
+import { mapConcurrent } from '#io/async/map-concurrent.ts';
+import { ignoreGoneDatabase } from '#io/postgres/failures.ts';
+import { withDatabaseServer } from '#io/postgres/servers/database-server.ts';
 import { resolvePlanSources } from '../../shared/sources.ts';
 import { readOrWarn, retryUnread } from '../../shared/unread.ts';
 

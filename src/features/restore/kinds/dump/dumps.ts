@@ -1,7 +1,7 @@
-import { isMissingRequiredObject } from '../../../../core/restore/left-out.ts';
-import { getDatabaseNamesByComponent, type RestorePlan } from '../../../../core/restore/plan.ts';
-import type { RestoreEntry } from '../../../../core/restore/restore-log.ts';
-import { quoteShellPath } from '../../../../core/text/shell-quote.ts';
+import { isMissingRequiredObject } from '#core/restore/left-out.ts';
+import { getDatabaseNamesByComponent, type RestorePlan } from '#core/restore/plan.ts';
+import type { RestoreEntry } from '#core/restore/restore-log.ts';
+import { quoteShellPath } from '#core/text/shell-quote.ts';
 import type { PreviewStatus, RestoredDumps, RestoreStatus } from '../../contracts/results.ts';
 import type { SetJob } from '../../contracts/target.ts';
 import { tryRecordRestore } from '../../records/record.ts';

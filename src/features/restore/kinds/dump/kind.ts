@@ -1,5 +1,5 @@
-import { DUMP } from '../../../../core/kinds/dump.ts';
-import { describeComparison } from '../../../../core/sets/comparison.ts';
+import { DUMP } from '#core/kinds/dump.ts';
+import { describeComparison } from '#core/sets/comparison.ts';
 import type { RestoreKind } from '../../contracts/kind.ts';
 import { listDumpComponents } from './dumps.ts';
 import { dumpPlanner } from './plan.ts';

@@ -1,9 +1,5 @@
-import {
-  areAddressesKnownToDiffer,
-  findMoveReplacingAddress,
-  type Move,
-} from '../../../../core/restore/backup-guard.ts';
-import type { RestorePlan } from '../../../../core/restore/plan.ts';
+import { areAddressesKnownToDiffer, findMoveReplacingAddress, type Move } from '#core/restore/backup-guard.ts';
+import type { RestorePlan } from '#core/restore/plan.ts';
 import type { PreviousAddresses } from '../../records/moves.ts';
 
 /**

@@ -1,15 +1,15 @@
-import { LedgerholdError } from '../../../../core/errors.ts';
-import type { LeftOut } from '../../../../core/restore/left-out.ts';
-import type { RestorePlan } from '../../../../core/restore/plan.ts';
-import { mapConcurrent } from '../../../../io/async/map-concurrent.ts';
-import { type PostgresSource, parseConnection } from '../../../../io/postgres/connection.ts';
-import { formatPasswordHintIfLoginRole, parseCreatedRole } from '../../../../io/postgres/dumps/entry-sql.ts';
-import { quoteIdentifier } from '../../../../io/postgres/quote.ts';
-import { listManualRestoreSteps, listMissingReplacePermission } from '../../../../io/postgres/restores/preflight.ts';
-import { parseDatabaseOptions } from '../../../../io/postgres/servers/database-options.ts';
-import { withDatabaseServer } from '../../../../io/postgres/servers/database-server.ts';
-import type { VerifiedSet } from '../../../../vault/verify/verified-set.ts';
-import type { Context } from '../../../shared/context.ts';
+import { LedgerholdError } from '#core/errors.ts';
+import type { LeftOut } from '#core/restore/left-out.ts';
+import type { RestorePlan } from '#core/restore/plan.ts';
+import type { Context } from '#features/shared/context.ts';
+import { mapConcurrent } from '#io/async/map-concurrent.ts';
+import { type PostgresSource, parseConnection } from '#io/postgres/connection.ts';
+import { formatPasswordHintIfLoginRole, parseCreatedRole } from '#io/postgres/dumps/entry-sql.ts';
+import { quoteIdentifier } from '#io/postgres/quote.ts';
+import { listManualRestoreSteps, listMissingReplacePermission } from '#io/postgres/restores/preflight.ts';
+import { parseDatabaseOptions } from '#io/postgres/servers/database-options.ts';
+import { withDatabaseServer } from '#io/postgres/servers/database-server.ts';
+import type { VerifiedSet } from '#vault/verify/verified-set.ts';
 import { resolvePlanSources } from '../../shared/sources.ts';
 import { readOrWarn } from '../../shared/unread.ts';
 

@@ -1,9 +1,9 @@
-import { DUMP } from '../../../../core/kinds/dump.ts';
-import { getKindOfArtifact } from '../../../../core/kinds/kinds.ts';
-import type { Artifact } from '../../../../core/sets/receipts.ts';
-import type { Vault } from '../../../../core/vault.ts';
-import type { VerifiedSet } from '../../../../vault/verify/verified-set.ts';
-import type { VaultContext } from '../../../shared/context.ts';
+import { DUMP } from '#core/kinds/dump.ts';
+import { getKindOfArtifact } from '#core/kinds/kinds.ts';
+import type { Artifact } from '#core/sets/receipts.ts';
+import type { Vault } from '#core/vault.ts';
+import type { VaultContext } from '#features/shared/context.ts';
+import type { VerifiedSet } from '#vault/verify/verified-set.ts';
 import { formatExtractComponentCommand } from '../../shared/commands.ts';
 import { isCustomDump } from '../../shared/open-artifact.ts';
 

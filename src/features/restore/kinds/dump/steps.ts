@@ -1,7 +1,7 @@
-import { type DatabasePlan } from '../../../../core/restore/database-plan.ts';
-import { cannotTell, DONE, notDone } from '../../../../core/restore/steps.ts';
-import { listPlacedComponents } from '../../../../core/restore/targets.ts';
-import { openPlanVault } from '../../../shared/vaults.ts';
+import { type DatabasePlan } from '#core/restore/database-plan.ts';
+import { cannotTell, DONE, notDone } from '#core/restore/steps.ts';
+import { listPlacedComponents } from '#core/restore/targets.ts';
+import { openPlanVault } from '#features/shared/vaults.ts';
 import { PERMISSIONS_CHECK, type PlannedSet, type RunState, type Step } from '../../contracts/recovery.ts';
 import { isWaived } from '../../shared/confirmations.ts';
 import { toSqlDirection } from '../../shared/foreseen.ts';

@@ -1,6 +1,6 @@
-import { LedgerholdError, readOrElse } from '../../../../core/errors.ts';
-import { quoteShellArg } from '../../../../core/text/shell-quote.ts';
-import { withSetProtectedFromRetention } from '../../../backup/hold-set.ts';
+import { LedgerholdError, readOrElse } from '#core/errors.ts';
+import { quoteShellArg } from '#core/text/shell-quote.ts';
+import { withSetProtectedFromRetention } from '#features/backup/hold-set.ts';
 import type {
   DatabasesPreviewed,
   DatabasesRestored,

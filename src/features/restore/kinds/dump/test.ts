@@ -1,6 +1,6 @@
-import type { LoadProgress } from '../../../../core/restore/progress.ts';
-import { formatBytes } from '../../../../core/text/format-bytes.ts';
-import type { IsolatedServer, LoadDump } from '../../../../io/postgres/servers/isolated.ts';
+import type { LoadProgress } from '#core/restore/progress.ts';
+import { formatBytes } from '#core/text/format-bytes.ts';
+import type { IsolatedServer, LoadDump } from '#io/postgres/servers/isolated.ts';
 import type { KindTest, SetTest, TestPart } from '../../contracts/set-test.ts';
 import { openArtifactForRestore } from '../../shared/open-artifact.ts';
 import { parseReadingOrThrow } from '../../shared/reading.ts';

@@ -1,8 +1,8 @@
 import * as z from 'zod';
-import { getSetLedger } from '../../../../protocols/registry.ts';
-import type { VaultContext } from '../../../shared/context.ts';
-import { withRecording } from '../../../shared/evidence/recording.ts';
-import type { Json } from '../../../shared/json.ts';
+import type { VaultContext } from '#features/shared/context.ts';
+import { withRecording } from '#features/shared/evidence/recording.ts';
+import type { Json } from '#features/shared/json.ts';
+import { getSetLedger } from '#protocols/registry.ts';
 import { createFenceStatement, type FenceConfirmation } from '../../shared/fence-statement.ts';
 import { isNamedPipe, type WriteToPipe, writeToNamedPipe, writeToPipe } from '../../shared/pipe.ts';
 import { assertFolderAbsentOrEmpty, unpackSecretFolder, writeSecretFile } from '../../shared/secret-files.ts';

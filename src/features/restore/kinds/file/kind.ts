@@ -1,8 +1,8 @@
-import { DUMP } from '../../../../core/kinds/dump.ts';
-import { FILE } from '../../../../core/kinds/file.ts';
-import { getKindOfArtifact } from '../../../../core/kinds/kinds.ts';
-import type { Command, RestorePlan } from '../../../../core/restore/plan.ts';
-import { byHand } from '../../../../core/restore/steps.ts';
+import { DUMP } from '#core/kinds/dump.ts';
+import { FILE } from '#core/kinds/file.ts';
+import { getKindOfArtifact } from '#core/kinds/kinds.ts';
+import type { Command, RestorePlan } from '#core/restore/plan.ts';
+import { byHand } from '#core/restore/steps.ts';
 import type { RestoreKind } from '../../contracts/kind.ts';
 import { formatExtractComponentCommand } from '../../shared/commands.ts';
 import { openFileTest } from './test.ts';

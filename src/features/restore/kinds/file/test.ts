@@ -1,5 +1,5 @@
-import type { Reading } from '../../../../core/sets/positions.ts';
-import { formatBytes } from '../../../../core/text/format-bytes.ts';
+import type { Reading } from '#core/sets/positions.ts';
+import { formatBytes } from '#core/text/format-bytes.ts';
 import type { KindTest, SetTest, TestPart } from '../../contracts/set-test.ts';
 import { openArtifactForRestore } from '../../shared/open-artifact.ts';
 import { openDumpTest } from '../dump/test.ts';

@@ -1,4 +1,4 @@
-import { listNonDatabaseComponents } from '../../../../protocols/registry.ts';
+import { listNonDatabaseComponents } from '#protocols/registry.ts';
 import type { RestoreKind } from '../../contracts/kind.ts';
 import { nodeTarget } from './target.ts';
 

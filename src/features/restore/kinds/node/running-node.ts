@@ -1,19 +1,13 @@
-import { toInstant } from '../../../../core/names.ts';
-import type { RestorePlan } from '../../../../core/restore/plan.ts';
-import {
-  type FenceEvidence,
-  type OldNode,
-  type Statement,
-  type Takeover,
-  UNPROVED,
-} from '../../../../core/restore/takeover.ts';
-import type { Vault } from '../../../../core/vault.ts';
-import type { Finding } from '../../../../core/verify/proof.ts';
-import { getTakeoversPrefix } from '../../../../vault/layout/layout.ts';
-import { readOrAddFinding } from '../../../../vault/logs/verify-log.ts';
-import { findOtherHeir } from '../../../../vault/records/takeovers.ts';
-import { openDecodedArtifactStream } from '../../../../vault/transfer/artifact.ts';
-import type { VerifiedSet, VerifySetOptions } from '../../../../vault/verify/verified-set.ts';
+import { toInstant } from '#core/names.ts';
+import type { RestorePlan } from '#core/restore/plan.ts';
+import { type FenceEvidence, type OldNode, type Statement, type Takeover, UNPROVED } from '#core/restore/takeover.ts';
+import type { Vault } from '#core/vault.ts';
+import type { Finding } from '#core/verify/proof.ts';
+import { getTakeoversPrefix } from '#vault/layout/layout.ts';
+import { readOrAddFinding } from '#vault/logs/verify-log.ts';
+import { findOtherHeir } from '#vault/records/takeovers.ts';
+import { openDecodedArtifactStream } from '#vault/transfer/artifact.ts';
+import type { VerifiedSet, VerifySetOptions } from '#vault/verify/verified-set.ts';
 import { findFenceError } from '../../shared/errors.ts';
 import { hasEncryptedArtifact } from '../../shared/open-artifact.ts';
 import { verifyCurrentSet } from '../../shared/planned-set.ts';

@@ -1,9 +1,9 @@
-import { readOrElse } from '../../../../core/errors.ts';
-import { type DatabasePlan } from '../../../../core/restore/database-plan.ts';
-import { needsStopCheck } from '../../../../core/restore/log-stop.ts';
-import type { PostgresSource } from '../../../../io/postgres/connection.ts';
-import type { Context } from '../../../shared/context.ts';
-import { resolvePostgresSource } from '../../../shared/nodes.ts';
+import { readOrElse } from '#core/errors.ts';
+import { type DatabasePlan } from '#core/restore/database-plan.ts';
+import { needsStopCheck } from '#core/restore/log-stop.ts';
+import type { Context } from '#features/shared/context.ts';
+import { resolvePostgresSource } from '#features/shared/nodes.ts';
+import type { PostgresSource } from '#io/postgres/connection.ts';
 import { listConfiguredDatabasesWithInvariants } from '../../survey/parts.ts';
 import { findClockStepLoss } from './clock-step.ts';
 import type { PlannedServer } from './log-stop.ts';

@@ -1,8 +1,8 @@
-import { PGBACKREST } from '../../../../core/kinds/pgbackrest.ts';
-import type { RestorePlan } from '../../../../core/restore/plan.ts';
-import { type Loss } from '../../../../core/restore/plan-notices.ts';
-import { findPgBackRestReference } from '../../../../core/sets/pgbackrest.ts';
-import { ArchiveUnusable } from '../../../../io/postgres/wal/backrest.ts';
+import { PGBACKREST } from '#core/kinds/pgbackrest.ts';
+import type { RestorePlan } from '#core/restore/plan.ts';
+import { type Loss } from '#core/restore/plan-notices.ts';
+import { findPgBackRestReference } from '#core/sets/pgbackrest.ts';
+import { ArchiveUnusable } from '#io/postgres/wal/backrest.ts';
 import type { Planning, RestoreKind } from '../../contracts/kind.ts';
 import { chooseServerTargets } from '../volume/kind.ts';
 import { volumesTarget } from '../volume/target.ts';

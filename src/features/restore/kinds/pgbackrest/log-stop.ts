@@ -1,13 +1,13 @@
-import { readOrElse } from '../../../../core/errors.ts';
-import type { LogStop } from '../../../../core/restore/log-stop.ts';
-import { parseLsn } from '../../../../core/restore/lsn.ts';
-import type { LoggedServer } from '../../../../core/restore/server-steps.ts';
-import { listReplayedLog } from '../../../../io/postgres/wal/archive.ts';
-import { createPgBackRestClient } from '../../../../io/postgres/wal/backrest.ts';
-import { openServerShell } from '../../../../io/postgres/wal/server-shell.ts';
-import { parseSegmentStart } from '../../../../io/postgres/wal/timelines.ts';
-import { findStopWithWaldump, type WaldumpRequest } from '../../../../io/postgres/wal/waldump.ts';
-import type { Context } from '../../../shared/context.ts';
+import { readOrElse } from '#core/errors.ts';
+import type { LogStop } from '#core/restore/log-stop.ts';
+import { parseLsn } from '#core/restore/lsn.ts';
+import type { LoggedServer } from '#core/restore/server-steps.ts';
+import type { Context } from '#features/shared/context.ts';
+import { listReplayedLog } from '#io/postgres/wal/archive.ts';
+import { createPgBackRestClient } from '#io/postgres/wal/backrest.ts';
+import { openServerShell } from '#io/postgres/wal/server-shell.ts';
+import { parseSegmentStart } from '#io/postgres/wal/timelines.ts';
+import { findStopWithWaldump, type WaldumpRequest } from '#io/postgres/wal/waldump.ts';
 import { getServerOptions } from './needs.ts';
 import type { ArchivedServer } from './plan/servers.ts';
 

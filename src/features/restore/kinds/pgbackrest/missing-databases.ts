@@ -1,8 +1,8 @@
-import { catchLedgerholdError, defineError } from '../../../../core/errors.ts';
-import { formatIsoSeconds } from '../../../../core/names.ts';
-import { type PostgresSource, parseConnection } from '../../../../io/postgres/connection.ts';
-import { isDatabaseDropped } from '../../../../io/postgres/failures.ts';
-import { openSession } from '../../../../io/postgres/sessions/session.ts';
+import { catchLedgerholdError, defineError } from '#core/errors.ts';
+import { formatIsoSeconds } from '#core/names.ts';
+import { type PostgresSource, parseConnection } from '#io/postgres/connection.ts';
+import { isDatabaseDropped } from '#io/postgres/failures.ts';
+import { openSession } from '#io/postgres/sessions/session.ts';
 import type { RunState } from '../../contracts/recovery.ts';
 
 export const DatabaseNotInLog = defineError('DatabaseNotInLog', 'refused', (ids: readonly string[], at: number) => [

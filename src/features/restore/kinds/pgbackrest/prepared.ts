@@ -1,7 +1,7 @@
-import { UNMADE_CHECK } from '../../../../core/restore/notes/run.ts';
-import { DONE } from '../../../../core/restore/steps.ts';
-import { type PostgresSource, parseConnection } from '../../../../io/postgres/connection.ts';
-import { openSession } from '../../../../io/postgres/sessions/session.ts';
+import { UNMADE_CHECK } from '#core/restore/notes/run.ts';
+import { DONE } from '#core/restore/steps.ts';
+import { type PostgresSource, parseConnection } from '#io/postgres/connection.ts';
+import { openSession } from '#io/postgres/sessions/session.ts';
 import type { RunCondition, RunState } from '../../contracts/recovery.ts';
 import type { Server } from './server.ts';
 

@@ -1,14 +1,10 @@
-import { FIRST_STOP } from '../../../../core/restore/clock-step.ts';
-import type { Command } from '../../../../core/restore/plan.ts';
-import {
-  buildRestoreStepsForAllServers,
-  type LoggedServer,
-  type ServerSteps,
-} from '../../../../core/restore/server-steps.ts';
-import { guardSteps } from '../../../../core/restore/steps.ts';
-import type { PostgresSource } from '../../../../io/postgres/connection.ts';
-import { findConfiguredContext } from '../../../shared/context.ts';
-import { getDatabaseRepositories } from '../../../shared/inventory/pgbackrest.ts';
+import { FIRST_STOP } from '#core/restore/clock-step.ts';
+import type { Command } from '#core/restore/plan.ts';
+import { buildRestoreStepsForAllServers, type LoggedServer, type ServerSteps } from '#core/restore/server-steps.ts';
+import { guardSteps } from '#core/restore/steps.ts';
+import { findConfiguredContext } from '#features/shared/context.ts';
+import { getDatabaseRepositories } from '#features/shared/inventory/pgbackrest.ts';
+import type { PostgresSource } from '#io/postgres/connection.ts';
 import type { KindSteps, Recovering } from '../../contracts/kind.ts';
 import type { RunCondition, Step } from '../../contracts/recovery.ts';
 import { requireStillDone } from '../../shared/conditions.ts';

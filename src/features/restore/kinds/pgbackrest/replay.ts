@@ -1,9 +1,9 @@
-import { parseLsn } from '../../../../core/restore/lsn.ts';
-import { listReplayedLog, type ReplayedLog } from '../../../../io/postgres/wal/archive.ts';
-import { createPgBackRestClient } from '../../../../io/postgres/wal/backrest.ts';
-import type { Commit } from '../../../../io/postgres/wal/segment.ts';
-import { parseSegmentStart } from '../../../../io/postgres/wal/timelines.ts';
-import type { Context } from '../../../shared/context.ts';
+import { parseLsn } from '#core/restore/lsn.ts';
+import type { Context } from '#features/shared/context.ts';
+import { listReplayedLog, type ReplayedLog } from '#io/postgres/wal/archive.ts';
+import { createPgBackRestClient } from '#io/postgres/wal/backrest.ts';
+import type { Commit } from '#io/postgres/wal/segment.ts';
+import { parseSegmentStart } from '#io/postgres/wal/timelines.ts';
 import type { PlannedServer } from './log-stop.ts';
 
 /** What a planned replay meets. A plan does not know this, because it reads only the log around its time. */

@@ -1,31 +1,26 @@
 import { dirname, resolve } from 'node:path/posix';
-import { catchLedgerholdError, readOrElse } from '../../../../core/errors.ts';
-import { formatIsoSeconds } from '../../../../core/names.ts';
-import type { ServiceControl } from '../../../../core/restore/deployments.ts';
-import { formatRecoveryOptions, type LoggedServer } from '../../../../core/restore/server-steps.ts';
-import { DONE, type StepCheck } from '../../../../core/restore/steps.ts';
-import type { PgBackRestNeeds } from '../../../../core/sets/pgbackrest-needs.ts';
-import { quoteShellArg as quote } from '../../../../core/text/shell-quote.ts';
-import type { PostgresSource } from '../../../../io/postgres/connection.ts';
+import { catchLedgerholdError, readOrElse } from '#core/errors.ts';
+import { formatIsoSeconds } from '#core/names.ts';
+import type { ServiceControl } from '#core/restore/deployments.ts';
+import { formatRecoveryOptions, type LoggedServer } from '#core/restore/server-steps.ts';
+import { DONE, type StepCheck } from '#core/restore/steps.ts';
+import type { PgBackRestNeeds } from '#core/sets/pgbackrest-needs.ts';
+import { quoteShellArg as quote } from '#core/text/shell-quote.ts';
+import type { PostgresSource } from '#io/postgres/connection.ts';
 import {
   findPgCtl,
   readFreeBytes,
   readServerLayout,
   type ServerLayout,
   writeConfigFiles,
-} from '../../../../io/postgres/wal/data-folder.ts';
-import { explainLoggedEnd } from '../../../../io/postgres/wal/logged-end.ts';
-import { KeptSettingMissing, readSettings, readStartCommand } from '../../../../io/postgres/wal/needs.ts';
-import { LONG_TIMEOUT_SECONDS, PgBackRestFailed } from '../../../../io/postgres/wal/repository.ts';
-import { readRecoveryStatus } from '../../../../io/postgres/wal/restored.ts';
-import { openServerShell, readServerFiles, ServerCommandFailed } from '../../../../io/postgres/wal/server-shell.ts';
-import {
-  listOldPlaces,
-  listUnlinkedTablespaces,
-  type OldPlace,
-  setAside,
-} from '../../../../io/postgres/wal/set-aside.ts';
-import { pause } from '../../../../local/timers.ts';
+} from '#io/postgres/wal/data-folder.ts';
+import { explainLoggedEnd } from '#io/postgres/wal/logged-end.ts';
+import { KeptSettingMissing, readSettings, readStartCommand } from '#io/postgres/wal/needs.ts';
+import { LONG_TIMEOUT_SECONDS, PgBackRestFailed } from '#io/postgres/wal/repository.ts';
+import { readRecoveryStatus } from '#io/postgres/wal/restored.ts';
+import { openServerShell, readServerFiles, ServerCommandFailed } from '#io/postgres/wal/server-shell.ts';
+import { listOldPlaces, listUnlinkedTablespaces, type OldPlace, setAside } from '#io/postgres/wal/set-aside.ts';
+import { pause } from '#local/timers.ts';
 import type { Run, RunState, TestCopy } from '../../contracts/recovery.ts';
 import { isWaived } from '../../shared/confirmations.ts';
 import { NoRoomToRestore, ROOM_CONDITION } from '../../shared/room.ts';

@@ -1,19 +1,14 @@
-import { tryRead } from '../../../../core/errors.ts';
-import type { PgBackRestNeeds } from '../../../../core/sets/pgbackrest-needs.ts';
-import { quoteShellArg as quote } from '../../../../core/text/shell-quote.ts';
-import {
-  formatLimits,
-  type Limits,
-  readLoggedLimits,
-  selectHigherLimits,
-} from '../../../../io/postgres/wal/recovery-limits.ts';
-import type { ServerShell } from '../../../../io/postgres/wal/server-shell.ts';
+import { tryRead } from '#core/errors.ts';
+import type { PgBackRestNeeds } from '#core/sets/pgbackrest-needs.ts';
+import { quoteShellArg as quote } from '#core/text/shell-quote.ts';
+import { formatLimits, type Limits, readLoggedLimits, selectHigherLimits } from '#io/postgres/wal/recovery-limits.ts';
+import type { ServerShell } from '#io/postgres/wal/server-shell.ts';
 import {
   listMissingStartNeeds,
   readConfigValues,
   type ServerFolders,
   StartNeedsMissing,
-} from '../../../../io/postgres/wal/start-needs.ts';
+} from '#io/postgres/wal/start-needs.ts';
 import { PERMISSIONS_CHECK, type RunState } from '../../contracts/recovery.ts';
 import { isWaived } from '../../shared/confirmations.ts';
 

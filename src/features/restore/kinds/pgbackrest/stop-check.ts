@@ -1,5 +1,5 @@
-import { ignoreError } from '../../../../core/errors.ts';
-import { formatIsoSeconds } from '../../../../core/names.ts';
+import { ignoreError } from '#core/errors.ts';
+import { formatIsoSeconds } from '#core/names.ts';
 import {
   correctStop,
   describeUnreadLoss,
@@ -7,21 +7,21 @@ import {
   type LogStop,
   needsStopCheck,
   type WrongStop,
-} from '../../../../core/restore/log-stop.ts';
-import { LOG_STOP } from '../../../../core/restore/notes/databases.ts';
-import { KNOWN_LOSS, UNMADE_CHECK } from '../../../../core/restore/notes/run.ts';
-import { getManualRestoreFolder } from '../../../../core/restore/server-steps.ts';
-import { cannotTell, DONE, type StepCheck } from '../../../../core/restore/steps.ts';
-import type { PostgresSource } from '../../../../io/postgres/connection.ts';
+} from '#core/restore/log-stop.ts';
+import { LOG_STOP } from '#core/restore/notes/databases.ts';
+import { KNOWN_LOSS, UNMADE_CHECK } from '#core/restore/notes/run.ts';
+import { getManualRestoreFolder } from '#core/restore/server-steps.ts';
+import { cannotTell, DONE, type StepCheck } from '#core/restore/steps.ts';
+import type { Context } from '#features/shared/context.ts';
+import type { PostgresSource } from '#io/postgres/connection.ts';
 import {
   findRestoredFolder,
   findToolsOfFolder,
   queryReplayedPosition,
   readBranchPosition,
   writeRecoveryTarget,
-} from '../../../../io/postgres/wal/replay-end.ts';
-import { openServerShell, ServerCommandFailed } from '../../../../io/postgres/wal/server-shell.ts';
-import type { Context } from '../../../shared/context.ts';
+} from '#io/postgres/wal/replay-end.ts';
+import { openServerShell, ServerCommandFailed } from '#io/postgres/wal/server-shell.ts';
 import type { RunCondition, RunState } from '../../contracts/recovery.ts';
 import { type PlannedServer, queryLogStop } from './log-stop.ts';
 import { getServerOptions } from './needs.ts';

@@ -1,6 +1,6 @@
-import { tryRead } from '../../../../core/errors.ts';
-import { cannotTell, DONE, type StepCheck } from '../../../../core/restore/steps.ts';
-import type { Context } from '../../../shared/context.ts';
+import { tryRead } from '#core/errors.ts';
+import { cannotTell, DONE, type StepCheck } from '#core/restore/steps.ts';
+import type { Context } from '#features/shared/context.ts';
 import type { PlannedServer } from './log-stop.ts';
 import { readReplay } from './replay.ts';
 

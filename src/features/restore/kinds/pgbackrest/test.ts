@@ -1,19 +1,15 @@
 import { buffer } from 'node:stream/consumers';
-import { cannotTell, DONE, notDone } from '../../../../core/restore/steps.ts';
-import {
-  findPgBackRestReference,
-  formatPgBackRestId,
-  type PgBackRestReference,
-} from '../../../../core/sets/pgbackrest.ts';
-import { parsePgBackRestNeeds } from '../../../../core/sets/pgbackrest-needs.ts';
-import { queryDatabaseFacts } from '../../../../io/postgres/restore.ts';
-import { createOwnerLogin, formatSocketUrl } from '../../../../io/postgres/wal/copy-logins.ts';
-import { blameDeadServer } from '../../../../io/postgres/wal/dead-server.ts';
-import { openServerCopy } from '../../../../io/postgres/wal/server-copy.ts';
-import { queryOrWarn } from '../../../backup/warn.ts';
-import type { VaultContext } from '../../../shared/context.ts';
-import type { Recording } from '../../../shared/evidence/recording.ts';
-import { openRepositoryReader, readBudgetLeft } from '../../../shared/evidence/repository-reads.ts';
+import { cannotTell, DONE, notDone } from '#core/restore/steps.ts';
+import { findPgBackRestReference, formatPgBackRestId, type PgBackRestReference } from '#core/sets/pgbackrest.ts';
+import { parsePgBackRestNeeds } from '#core/sets/pgbackrest-needs.ts';
+import { queryOrWarn } from '#features/backup/warn.ts';
+import type { VaultContext } from '#features/shared/context.ts';
+import type { Recording } from '#features/shared/evidence/recording.ts';
+import { openRepositoryReader, readBudgetLeft } from '#features/shared/evidence/repository-reads.ts';
+import { queryDatabaseFacts } from '#io/postgres/restore.ts';
+import { createOwnerLogin, formatSocketUrl } from '#io/postgres/wal/copy-logins.ts';
+import { blameDeadServer } from '#io/postgres/wal/dead-server.ts';
+import { openServerCopy } from '#io/postgres/wal/server-copy.ts';
 import type { TestCopy } from '../../contracts/recovery.ts';
 import type { KindTest, SetTest, TestPart } from '../../contracts/set-test.ts';
 import { openArtifactForRestore } from '../../shared/open-artifact.ts';

@@ -1,16 +1,10 @@
-import { isSetNode } from '../../../../config/order.ts';
-import type { Config } from '../../../../config/schema.ts';
-import type { RestorePlan } from '../../../../core/restore/plan.ts';
-import { isAuroraClusterTarget, listRdsTargets, type RdsTarget } from '../../../../core/restore/rds.ts';
-import {
-  applyGroups,
-  GROUP_FIELDS,
-  GROUP_OPTIONS,
-  type GroupField,
-  type Groups,
-} from '../../../../core/restore/rds-groups.ts';
-import { listSnapshotSources } from '../../../backup/snapshot-sources.ts';
-import { UsageError } from '../../../shared/usage-error.ts';
+import { isSetNode } from '#config/order.ts';
+import type { Config } from '#config/schema.ts';
+import type { RestorePlan } from '#core/restore/plan.ts';
+import { isAuroraClusterTarget, listRdsTargets, type RdsTarget } from '#core/restore/rds.ts';
+import { applyGroups, GROUP_FIELDS, GROUP_OPTIONS, type GroupField, type Groups } from '#core/restore/rds-groups.ts';
+import { listSnapshotSources } from '#features/backup/snapshot-sources.ts';
+import { UsageError } from '#features/shared/usage-error.ts';
 
 export interface RdsOptions {
   /** What restored databases get, each as `NEED=VALUE`, `COMPONENT:NEED=VALUE` or `NODE/COMPONENT:NEED=VALUE`. */

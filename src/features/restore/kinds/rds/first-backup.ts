@@ -1,8 +1,8 @@
-import { FIRST_BACKUP_ENDED } from '../../../../core/restore/notes/step-memory.ts';
-import { listRdsTargets } from '../../../../core/restore/rds.ts';
-import { BACKING_UP } from '../../../../core/snapshots/rds.ts';
-import type { Context } from '../../../shared/context.ts';
-import { getStepMemory, getWaitStart, pauseOrYield } from '../../../shared/system/invocation.ts';
+import { FIRST_BACKUP_ENDED } from '#core/restore/notes/step-memory.ts';
+import { listRdsTargets } from '#core/restore/rds.ts';
+import { BACKING_UP } from '#core/snapshots/rds.ts';
+import type { Context } from '#features/shared/context.ts';
+import { getStepMemory, getWaitStart, pauseOrYield } from '#features/shared/system/invocation.ts';
 import type { PlannedSet } from '../../contracts/recovery.ts';
 import { RestoreTooSlow } from '../../shared/errors.ts';
 import { openRdsClientInPlanRegion } from './plan.ts';

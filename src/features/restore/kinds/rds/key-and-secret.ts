@@ -1,6 +1,6 @@
-import { defineError, readOrElse } from '../../../../core/errors.ts';
-import { isInAccountAndRegion } from '../../../../core/restore/other-region.ts';
-import { readMasterLogin, resolveLoginOrReason, selectLogin } from '../../../shared/databases/rds-database.ts';
+import { defineError, readOrElse } from '#core/errors.ts';
+import { isInAccountAndRegion } from '#core/restore/other-region.ts';
+import { readMasterLogin, resolveLoginOrReason, selectLogin } from '#features/shared/databases/rds-database.ts';
 import { findSetNode } from '../../deployment/node.ts';
 import type { Planning } from './planning.ts';
 
@@ -19,7 +19,7 @@ export async function chooseKey(
       `${wanted} is not the ARN of a KMS key`,
       'Give --use key=arn:aws:kms:REGION:ACCOUNT:key/ID.',
     );
-  const inspect = (await import('../../../../aws/open.ts')).openKeyInspector();
+  const inspect = (await import('#aws/open.ts')).openKeyInspector();
   for (const key of new Set([own ?? [], wanted ?? []].flat())) {
     const { fault, unseen = fault } = await inspect(key);
     if (/^(Disabled|Pending|Unavailable|NotFound)/.test(fault ?? ''))
@@ -67,7 +67,7 @@ export async function chooseSecret(
       notices.push({ code: 'PASSWORD_OF_BACKUP', message: 'it has the passwords of the backup' });
     return undefined;
   }
-  const { inspectSecret } = await import('../../../../aws/secrets/secret-states.ts');
+  const { inspectSecret } = await import('#aws/secrets/secret-states.ts');
   // oxlint-disable-next-line ledgerhold/no-dropped-failure -- reading the secret then shows its fault, which the plan notes
   const answer = await readOrElse(
     () => inspectSecret(secret, location.region),

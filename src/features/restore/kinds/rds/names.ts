@@ -1,12 +1,12 @@
-import { findDenial } from '../../../../core/aws/denial.ts';
-import { LedgerholdError } from '../../../../core/errors.ts';
-import { FIRST_BACKUP_SEEN } from '../../../../core/restore/notes/step-memory.ts';
-import type { RestorePlan } from '../../../../core/restore/plan.ts';
-import { buildRestoreTags, listRdsTargets, type SnapshotCopies } from '../../../../core/restore/rds.ts';
-import { advanceRenames, RenameBlocked } from '../../../../core/restore/rds-names.ts';
-import { BACKING_UP } from '../../../../core/snapshots/rds.ts';
-import type { BaseContext } from '../../../shared/context.ts';
-import { getStepMemory, getWaitStart, pauseOrYield } from '../../../shared/system/invocation.ts';
+import { findDenial } from '#core/aws/denial.ts';
+import { LedgerholdError } from '#core/errors.ts';
+import { FIRST_BACKUP_SEEN } from '#core/restore/notes/step-memory.ts';
+import type { RestorePlan } from '#core/restore/plan.ts';
+import { buildRestoreTags, listRdsTargets, type SnapshotCopies } from '#core/restore/rds.ts';
+import { advanceRenames, RenameBlocked } from '#core/restore/rds-names.ts';
+import { BACKING_UP } from '#core/snapshots/rds.ts';
+import type { BaseContext } from '#features/shared/context.ts';
+import { getStepMemory, getWaitStart, pauseOrYield } from '#features/shared/system/invocation.ts';
 import { RestoreTooSlow } from '../../shared/errors.ts';
 import { getPollSeconds, MAX_LONG_WAIT_HOURS } from './snapshots.ts';
 

@@ -1,25 +1,20 @@
-import type { RdsSourceFacts } from '../../../../aws/snapshots/describe.ts';
-import type { PresentState } from '../../../../aws/snapshots/groups.ts';
-import { tryRead } from '../../../../core/errors.ts';
-import {
-  addNotices,
-  buildRestoredInstanceName,
-  type RestorePlan,
-  replaceLosses,
-} from '../../../../core/restore/plan.ts';
-import { type ComponentNotice, type Loss, toNotices } from '../../../../core/restore/plan-notices.ts';
-import { listRdsTargets, type RdsTarget } from '../../../../core/restore/rds.ts';
-import { chooseGroups, type RestoreNeeds } from '../../../../core/restore/rds-groups.ts';
-import { buildNewName } from '../../../../core/restore/rds-names.ts';
-import type { Tie } from '../../../../core/restore/rds-ties.ts';
-import { isSameMajorVersion, type RestoredVersion } from '../../../../core/restore/rds-versions.ts';
-import { findOutcome } from '../../../../core/restore/run-record.ts';
-import type { Manifest } from '../../../../core/sets/manifest.ts';
-import type { SourceSettings } from '../../../../core/snapshots/snapshots.ts';
-import { mapConcurrent } from '../../../../io/async/map-concurrent.ts';
-import { sha256 } from '../../../../io/crypto/digest.ts';
-import { readRestoreLog } from '../../../../vault/sets/backup-guard.ts';
-import type { Context } from '../../../shared/context.ts';
+import type { RdsSourceFacts } from '#aws/snapshots/describe.ts';
+import type { PresentState } from '#aws/snapshots/groups.ts';
+import { tryRead } from '#core/errors.ts';
+import { addNotices, buildRestoredInstanceName, type RestorePlan, replaceLosses } from '#core/restore/plan.ts';
+import { type ComponentNotice, type Loss, toNotices } from '#core/restore/plan-notices.ts';
+import { listRdsTargets, type RdsTarget } from '#core/restore/rds.ts';
+import { chooseGroups, type RestoreNeeds } from '#core/restore/rds-groups.ts';
+import { buildNewName } from '#core/restore/rds-names.ts';
+import type { Tie } from '#core/restore/rds-ties.ts';
+import { isSameMajorVersion, type RestoredVersion } from '#core/restore/rds-versions.ts';
+import { findOutcome } from '#core/restore/run-record.ts';
+import type { Manifest } from '#core/sets/manifest.ts';
+import type { SourceSettings } from '#core/snapshots/snapshots.ts';
+import type { Context } from '#features/shared/context.ts';
+import { mapConcurrent } from '#io/async/map-concurrent.ts';
+import { sha256 } from '#io/crypto/digest.ts';
+import { readRestoreLog } from '#vault/sets/backup-guard.ts';
 import { findSetNode } from '../../deployment/node.ts';
 import { getDataStepId } from '../../shared/step-ids.ts';
 import { listChoiceNames, parseRdsChoices, type RdsOptions, selectGroups } from './choices.ts';
@@ -180,7 +175,7 @@ async function queryPresentState(
   { target, id, location, notices }: Planning,
   isAnswerRequired: boolean,
 ): Promise<PresentState | undefined> {
-  const { openRestoreNeeds } = await import('../../../../aws/snapshots/open.ts');
+  const { openRestoreNeeds } = await import('#aws/snapshots/open.ts');
   const query = () => openRestoreNeeds(location.region, target.snapshot.kind, id);
 
   const read = await tryRead(query);

@@ -1,10 +1,10 @@
 import { isDeepStrictEqual } from 'node:util';
-import { tryRead } from '../../../../core/errors.ts';
-import { type RestorePlan, replaceNotices } from '../../../../core/restore/plan.ts';
-import { omitRepeats } from '../../../../core/restore/plan-notices.ts';
-import { buildRestoreTags, listRdsTargets, type RdsTarget, type SnapshotCopies } from '../../../../core/restore/rds.ts';
-import { RenameBlocked } from '../../../../core/restore/rds-names.ts';
-import type { Context } from '../../../shared/context.ts';
+import { tryRead } from '#core/errors.ts';
+import { type RestorePlan, replaceNotices } from '#core/restore/plan.ts';
+import { omitRepeats } from '#core/restore/plan-notices.ts';
+import { buildRestoreTags, listRdsTargets, type RdsTarget, type SnapshotCopies } from '#core/restore/rds.ts';
+import { RenameBlocked } from '#core/restore/rds-names.ts';
+import type { Context } from '#features/shared/context.ts';
 import { openRdsClientInPlanRegion } from './plan.ts';
 import { planTiesOfTarget, type QueriedTies, queryTies } from './ties.ts';
 

@@ -1,18 +1,18 @@
-import { tryRead } from '../../../../core/errors.ts';
-import type { RdsTarget } from '../../../../core/restore/rds.ts';
-import { mapConcurrent } from '../../../../io/async/map-concurrent.ts';
-import { parseConnection } from '../../../../io/postgres/connection.ts';
-import { isServerFullError } from '../../../../io/postgres/failures.ts';
-import type { DatabaseClient } from '../../../../io/postgres/servers/clients.ts';
-import { createTargetInUseError } from '../../../../io/postgres/servers/database-server.ts';
-import { askRdsAddress, openRdsDatabase, type ReaderContext } from '../../../shared/databases/database-readers.ts';
+import { tryRead } from '#core/errors.ts';
+import type { RdsTarget } from '#core/restore/rds.ts';
+import { askRdsAddress, openRdsDatabase, type ReaderContext } from '#features/shared/databases/database-readers.ts';
 import {
   type RdsComponent,
   resolveLoginOrReason,
   toRdsComponent,
   UNKNOWN_HOST,
-} from '../../../shared/databases/rds-database.ts';
-import type { PreparedNode } from '../../../shared/nodes.ts';
+} from '#features/shared/databases/rds-database.ts';
+import type { PreparedNode } from '#features/shared/nodes.ts';
+import { mapConcurrent } from '#io/async/map-concurrent.ts';
+import { parseConnection } from '#io/postgres/connection.ts';
+import { isServerFullError } from '#io/postgres/failures.ts';
+import type { DatabaseClient } from '#io/postgres/servers/clients.ts';
+import { createTargetInUseError } from '#io/postgres/servers/database-server.ts';
 import type { ReplacedInstanceClients } from '../../shared/outcomes.ts';
 import { retryUnread } from '../../shared/unread.ts';
 import { omitPooledClients } from './proxies.ts';

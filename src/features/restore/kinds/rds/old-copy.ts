@@ -1,9 +1,9 @@
 import { isDeepStrictEqual } from 'node:util';
-import type { RestorePlan } from '../../../../core/restore/plan.ts';
-import type { RdsTarget } from '../../../../core/restore/rds.ts';
-import { DONE, notDone } from '../../../../core/restore/steps.ts';
-import { openRdsDatabase } from '../../../shared/databases/database-readers.ts';
-import { findInRds, toRdsComponent } from '../../../shared/databases/rds-database.ts';
+import type { RestorePlan } from '#core/restore/plan.ts';
+import type { RdsTarget } from '#core/restore/rds.ts';
+import { DONE, notDone } from '#core/restore/steps.ts';
+import { openRdsDatabase } from '#features/shared/databases/database-readers.ts';
+import { findInRds, toRdsComponent } from '#features/shared/databases/rds-database.ts';
 import type { RunCondition, RunState } from '../../contracts/recovery.ts';
 import { mayBeNode } from '../../deployment/clients.ts';
 import type { RecoveredNode } from '../../deployment/node.ts';

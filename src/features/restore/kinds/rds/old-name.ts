@@ -1,20 +1,20 @@
-import { deriveBackupRestrictions } from '../../../../core/restore/backup-guard.ts';
-import { describeNeighbors } from '../../../../core/restore/neighbors.ts';
-import { toLosses } from '../../../../core/restore/plan-notices.ts';
+import { deriveBackupRestrictions } from '#core/restore/backup-guard.ts';
+import { describeNeighbors } from '#core/restore/neighbors.ts';
+import { toLosses } from '#core/restore/plan-notices.ts';
 import {
   isAuroraClusterTarget,
   isBusyOrReady,
   type RdsTarget,
   RESTORED_FROM_TAG,
   STACK_TAG,
-} from '../../../../core/restore/rds.ts';
-import { buildOldName, RenameBlocked } from '../../../../core/restore/rds-names.ts';
-import { explainFixedName, type Tie } from '../../../../core/restore/rds-ties.ts';
-import { formatRdsAddress } from '../../../../core/snapshots/snapshots.ts';
-import { sha256 } from '../../../../io/crypto/digest.ts';
-import { readRestoreLog } from '../../../../vault/sets/backup-guard.ts';
-import { UsageError } from '../../../shared/usage-error.ts';
-import { openPlanVault } from '../../../shared/vaults.ts';
+} from '#core/restore/rds.ts';
+import { buildOldName, RenameBlocked } from '#core/restore/rds-names.ts';
+import { explainFixedName, type Tie } from '#core/restore/rds-ties.ts';
+import { formatRdsAddress } from '#core/snapshots/snapshots.ts';
+import { UsageError } from '#features/shared/usage-error.ts';
+import { openPlanVault } from '#features/shared/vaults.ts';
+import { sha256 } from '#io/crypto/digest.ts';
+import { readRestoreLog } from '#vault/sets/backup-guard.ts';
 import { findSetNode } from '../../deployment/node.ts';
 import { listNeighborLosses, queryRdsNeighbors } from '../../survey/neighbors.ts';
 import { listRdsComponents, type RdsOptions } from './choices.ts';

@@ -1,18 +1,18 @@
-import type { Config } from '../../../../config/schema.ts';
-import type { SnapshotCopy } from '../../../../core/copies/copies.ts';
-import { readOrElse } from '../../../../core/errors.ts';
-import { mapSettingsToRegion, NamesMissing } from '../../../../core/restore/other-region.ts';
-import { isSameMajorVersion } from '../../../../core/restore/rds-versions.ts';
-import type { SnapshotReference } from '../../../../core/snapshots/snapshots.ts';
-import type { Vault } from '../../../../core/vault.ts';
-import { mapConcurrent } from '../../../../io/async/map-concurrent.ts';
+import type { Config } from '#config/schema.ts';
+import type { SnapshotCopy } from '#core/copies/copies.ts';
+import { readOrElse } from '#core/errors.ts';
+import { mapSettingsToRegion, NamesMissing } from '#core/restore/other-region.ts';
+import { isSameMajorVersion } from '#core/restore/rds-versions.ts';
+import type { SnapshotReference } from '#core/snapshots/snapshots.ts';
+import type { Vault } from '#core/vault.ts';
+import type { LoadedConfig } from '#features/shared/config.ts';
+import { mapConcurrent } from '#io/async/map-concurrent.ts';
 import {
   findSnapshotsRestorableInLocation,
   readSnapshotCopyRecord,
   type UsableSnapshot,
-} from '../../../../vault/copies/usable-copy.ts';
-import { findNewestSetSeq, readManifest, type StoredManifest } from '../../../../vault/logs/manifests.ts';
-import type { LoadedConfig } from '../../../shared/config.ts';
+} from '#vault/copies/usable-copy.ts';
+import { findNewestSetSeq, readManifest, type StoredManifest } from '#vault/logs/manifests.ts';
 import { findRdsComponent } from './choices.ts';
 
 /**
@@ -58,7 +58,7 @@ export async function placeCopy(
   const mapped = mapSettingsToRegion(snapshot.settings, config.restore?.otherRegion);
   const own = findRdsComponent(config, snapshot.node, snapshot.component);
   if (mapped.unnamed.length === 0 || own?.kind !== snapshot.kind) return mapped;
-  const { openRestoreNeeds } = await import('../../../../aws/snapshots/open.ts');
+  const { openRestoreNeeds } = await import('#aws/snapshots/open.ts');
   const { facts } =
     (await readOrElse(
       () => openRestoreNeeds(region, own.kind, own.id),

@@ -1,10 +1,10 @@
-import type { Permission } from '../../../../aws/account/permissions.ts';
-import { readOrElse } from '../../../../core/errors.ts';
-import type { RestorePlan } from '../../../../core/restore/plan.ts';
-import { isAuroraClusterTarget, listRdsTargets, type RdsTarget } from '../../../../core/restore/rds.ts';
-import { listRenames } from '../../../../core/restore/rds-names.ts';
-import { DONE } from '../../../../core/restore/steps.ts';
-import type { SnapshotKind } from '../../../../core/snapshots/snapshots.ts';
+import type { Permission } from '#aws/account/permissions.ts';
+import { readOrElse } from '#core/errors.ts';
+import type { RestorePlan } from '#core/restore/plan.ts';
+import { isAuroraClusterTarget, listRdsTargets, type RdsTarget } from '#core/restore/rds.ts';
+import { listRenames } from '#core/restore/rds-names.ts';
+import { DONE } from '#core/restore/steps.ts';
+import type { SnapshotKind } from '#core/snapshots/snapshots.ts';
 import { type Inspection, PERMISSIONS_CHECK, type RunState } from '../../contracts/recovery.ts';
 import { ConditionFailed } from '../../shared/run-errors.ts';
 
@@ -26,7 +26,7 @@ export async function inspectPermissions({ ctx, done }: RunState, plans: readonl
   const targets = new Set(plans.flatMap(listRdsTargets).map(([, target]) => target));
   await assertWithinQuotas(region, targets);
   await assertForeignKeysGranted(targets);
-  const { simulatePermissions } = await import('../../../../aws/account/permissions.ts');
+  const { simulatePermissions } = await import('#aws/account/permissions.ts');
   const result = await simulatePermissions(region, [...targets].flatMap(listPermissions));
   if (typeof result === 'string') return toUnchecked(result);
   const title = `${result.principal} may restore these databases in RDS`;
@@ -49,7 +49,7 @@ async function assertForeignKeysGranted(targets: ReadonlySet<RdsTarget>): Promis
     [snapshot.kmsKey ?? [], key ?? []].flat().filter((arn) => getAccount(arn) !== getAccount(snapshot.arn)),
   );
   for (const key of new Set(foreign)) {
-    const { unseen } = await (await import('../../../../aws/open.ts')).openKeyInspector()(key);
+    const { unseen } = await (await import('#aws/open.ts')).openKeyInspector()(key);
     if (unseen !== 'AccessDeniedException') continue;
     const remedy = `Allow this role kms:DescribeKey and kms:CreateGrant in the key’s policy, and in its own, as \`grantRestore\` does. If the key may be used only through RDS, add --done ${PERMISSIONS_CHECK}.`;
     throw new ConditionFailed(
@@ -104,7 +104,7 @@ function countInstances(target: RdsTarget): number {
 
 /** The old databases stay beside the restored ones. Rejects with `ConditionFailed` if RDS says that these will not fit. */
 async function assertWithinQuotas(region: string, targets: ReadonlySet<RdsTarget>): Promise<void> {
-  const { fetchRdsQuotas, openSnapshotRestorer } = await import('../../../../aws/snapshots/open.ts');
+  const { fetchRdsQuotas, openSnapshotRestorer } = await import('#aws/snapshots/open.ts');
   // oxlint-disable-next-line ledgerhold/no-dropped-failure -- only an early warning: RDS itself refuses a restore beyond a quota
   const quotas = await readOrElse(
     () => fetchRdsQuotas(region),

@@ -1,10 +1,10 @@
-import type { ComponentConfig } from '../../../../config/nodes.ts';
-import type { RdsLocation } from '../../../../core/restore/other-region.ts';
-import type { RestorePlan } from '../../../../core/restore/plan.ts';
-import { type ComponentNotice, type Loss } from '../../../../core/restore/plan-notices.ts';
-import type { RdsTarget } from '../../../../core/restore/rds.ts';
-import type { Manifest } from '../../../../core/sets/manifest.ts';
-import type { Context } from '../../../shared/context.ts';
+import type { ComponentConfig } from '#config/nodes.ts';
+import type { RdsLocation } from '#core/restore/other-region.ts';
+import type { RestorePlan } from '#core/restore/plan.ts';
+import { type ComponentNotice, type Loss } from '#core/restore/plan-notices.ts';
+import type { RdsTarget } from '#core/restore/rds.ts';
+import type { Manifest } from '#core/sets/manifest.ts';
+import type { Context } from '#features/shared/context.ts';
 import type { RdsChoices } from './choices.ts';
 
 /** What the steps that plan one database in RDS work with. */

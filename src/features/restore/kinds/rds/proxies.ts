@@ -1,14 +1,14 @@
-import { readOrElse, tryRead } from '../../../../core/errors.ts';
-import type { RdsTarget } from '../../../../core/restore/rds.ts';
-import { cannotTell, notDone, type StepCheck } from '../../../../core/restore/steps.ts';
-import type { SnapshotKind } from '../../../../core/snapshots/snapshots.ts';
-import type { DatabaseClient } from '../../../../io/postgres/servers/clients.ts';
-import type { LoadedConfig } from '../../../shared/config.ts';
+import { readOrElse, tryRead } from '#core/errors.ts';
+import type { RdsTarget } from '#core/restore/rds.ts';
+import { cannotTell, notDone, type StepCheck } from '#core/restore/steps.ts';
+import type { SnapshotKind } from '#core/snapshots/snapshots.ts';
+import type { LoadedConfig } from '#features/shared/config.ts';
+import type { DatabaseClient } from '#io/postgres/servers/clients.ts';
 import { mayBeNode } from '../../deployment/clients.ts';
 
 /** Rejects if RDS does not tell, as for a role without `rds:DescribeDBProxies`. */
 async function queryProxies(ctx: LoadedConfig, kind: SnapshotKind, id: string): Promise<string[]> {
-  const { openSnapshotRestorer } = await import('../../../../aws/snapshots/open.ts');
+  const { openSnapshotRestorer } = await import('#aws/snapshots/open.ts');
   return openSnapshotRestorer(ctx.config.aws?.region).listProxies(kind, id);
 }
 

@@ -1,13 +1,13 @@
 import { isDeepStrictEqual } from 'node:util';
-import { tryRead } from '../../../../core/errors.ts';
-import { mergeChoices, splitChoice } from '../../../../core/restore/corrections.ts';
-import type { RestorePlan } from '../../../../core/restore/plan.ts';
-import { isAuroraClusterTarget, listRdsTargets, type RdsTarget } from '../../../../core/restore/rds.ts';
-import { assertGroupsUsable, type RestoreNeeds } from '../../../../core/restore/rds-groups.ts';
-import { isSameMajorVersion } from '../../../../core/restore/rds-versions.ts';
-import { CHOOSE_ANOTHER_CLASS } from '../../../../core/snapshots/rds.ts';
-import { mapConcurrent } from '../../../../io/async/map-concurrent.ts';
-import type { Context } from '../../../shared/context.ts';
+import { tryRead } from '#core/errors.ts';
+import { mergeChoices, splitChoice } from '#core/restore/corrections.ts';
+import type { RestorePlan } from '#core/restore/plan.ts';
+import { isAuroraClusterTarget, listRdsTargets, type RdsTarget } from '#core/restore/rds.ts';
+import { assertGroupsUsable, type RestoreNeeds } from '#core/restore/rds-groups.ts';
+import { isSameMajorVersion } from '#core/restore/rds-versions.ts';
+import { CHOOSE_ANOTHER_CLASS } from '#core/snapshots/rds.ts';
+import type { Context } from '#features/shared/context.ts';
+import { mapConcurrent } from '#io/async/map-concurrent.ts';
 import type { Corrections } from '../../contracts/kind.ts';
 import { type Inspection, PERMISSIONS_CHECK, type RunState } from '../../contracts/recovery.ts';
 import { ConditionFailed, RecoveryConflict } from '../../shared/run-errors.ts';
@@ -105,7 +105,7 @@ async function checkDatabase(
 
 async function queryNeeds({ config }: Context, target: RdsTarget) {
   const { node, component, kind, source } = target.snapshot;
-  const { openRestoreNeeds } = await import('../../../../aws/snapshots/open.ts');
+  const { openRestoreNeeds } = await import('#aws/snapshots/open.ts');
   return openRestoreNeeds(getTargetRegion(target), kind, findRdsComponent(config, node, component)?.id ?? source);
 }
 
@@ -121,7 +121,7 @@ function listUntriedClasses(target: RdsTarget, { facts }: RestoreNeeds, version:
 async function checkClass(target: RdsTarget, version: string, instanceClass: string): Promise<string[]> {
   const { engine } = target.snapshot;
   const region = getTargetRegion(target);
-  const { isClassOffered } = await import('../../../../aws/snapshots/versions.ts');
+  const { isClassOffered } = await import('#aws/snapshots/versions.ts');
   const query = () => isClassOffered(region, { engine, version, instanceClass });
 
   const offered = await tryRead(query);

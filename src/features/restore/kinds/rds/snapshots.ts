@@ -1,7 +1,7 @@
-import { formatIsoSeconds } from '../../../../core/names.ts';
-import { PASSWORD_SET } from '../../../../core/restore/notes/step-memory.ts';
-import type { RestorePlan } from '../../../../core/restore/plan.ts';
-import { OutsideLog, type ReadLogWindow } from '../../../../core/restore/points.ts';
+import { formatIsoSeconds } from '#core/names.ts';
+import { PASSWORD_SET } from '#core/restore/notes/step-memory.ts';
+import type { RestorePlan } from '#core/restore/plan.ts';
+import { OutsideLog, type ReadLogWindow } from '#core/restore/points.ts';
 import {
   buildRestoreTags,
   type CopyStep,
@@ -12,17 +12,17 @@ import {
   type RdsEndpoint,
   type RdsTarget,
   type SnapshotCopies,
-} from '../../../../core/restore/rds.ts';
+} from '#core/restore/rds.ts';
 import {
   describeRequestedSettings,
   describeSettingsNotRestored,
   REFUSED_SETTINGS_TAG,
-} from '../../../../core/restore/rds-settings.ts';
-import type { Facts } from '../../../../core/sets/facts.ts';
-import type { Reading } from '../../../../core/sets/positions.ts';
-import { COPYING } from '../../../../core/snapshots/rds.ts';
-import type { VerifySetOptions } from '../../../../vault/verify/verified-set.ts';
-import { getStepMemory, getWaitStart, type Invocation } from '../../../shared/system/invocation.ts';
+} from '#core/restore/rds-settings.ts';
+import type { Facts } from '#core/sets/facts.ts';
+import type { Reading } from '#core/sets/positions.ts';
+import { COPYING } from '#core/snapshots/rds.ts';
+import { getStepMemory, getWaitStart, type Invocation } from '#features/shared/system/invocation.ts';
+import type { VerifySetOptions } from '#vault/verify/verified-set.ts';
 import {
   CopyFailed,
   FenceMissing,

@@ -1,19 +1,19 @@
-import { LedgerholdError, tryRead } from '../../../../core/errors.ts';
-import { ENDPOINT_LINE, RENAMING, RESTORED_AT } from '../../../../core/restore/notes/databases.ts';
-import { listRdsTargets, RESTORED_FROM_TAG, STACK_TAG } from '../../../../core/restore/rds.ts';
-import { RenameBlocked } from '../../../../core/restore/rds-names.ts';
-import { byHand, cannotTell, DONE, notDone, type StepCheck } from '../../../../core/restore/steps.ts';
-import { describeTarget } from '../../../../core/restore/targets.ts';
-import { formatRdsAddress } from '../../../../core/snapshots/snapshots.ts';
-import { mapConcurrent } from '../../../../io/async/map-concurrent.ts';
-import type { DatabaseClient } from '../../../../io/postgres/servers/clients.ts';
-import { computePlanDigest } from '../../../../vault/records/restores.ts';
-import { readOpenReplacements } from '../../../../vault/sets/rollbacks.ts';
-import { loadConfig } from '../../../shared/config.ts';
-import { type Context, findConfiguredContext } from '../../../shared/context.ts';
-import { isRunningInRds, toRdsComponent } from '../../../shared/databases/rds-database.ts';
-import { DatabaseUnseen } from '../../../shared/logins/database-access.ts';
-import { openPlanVault } from '../../../shared/vaults.ts';
+import { LedgerholdError, tryRead } from '#core/errors.ts';
+import { ENDPOINT_LINE, RENAMING, RESTORED_AT } from '#core/restore/notes/databases.ts';
+import { listRdsTargets, RESTORED_FROM_TAG, STACK_TAG } from '#core/restore/rds.ts';
+import { RenameBlocked } from '#core/restore/rds-names.ts';
+import { byHand, cannotTell, DONE, notDone, type StepCheck } from '#core/restore/steps.ts';
+import { describeTarget } from '#core/restore/targets.ts';
+import { formatRdsAddress } from '#core/snapshots/snapshots.ts';
+import { loadConfig } from '#features/shared/config.ts';
+import { type Context, findConfiguredContext } from '#features/shared/context.ts';
+import { isRunningInRds, toRdsComponent } from '#features/shared/databases/rds-database.ts';
+import { DatabaseUnseen } from '#features/shared/logins/database-access.ts';
+import { openPlanVault } from '#features/shared/vaults.ts';
+import { mapConcurrent } from '#io/async/map-concurrent.ts';
+import type { DatabaseClient } from '#io/postgres/servers/clients.ts';
+import { computePlanDigest } from '#vault/records/restores.ts';
+import { readOpenReplacements } from '#vault/sets/rollbacks.ts';
 import type { KindSteps, Recovering } from '../../contracts/kind.ts';
 import type { PlannedSet, Recovery, RunCondition, RunState, Step, StepSource } from '../../contracts/recovery.ts';
 import { requireNoOtherClients } from '../../deployment/clients.ts';
@@ -209,7 +209,7 @@ async function compareNames(
   const stack =
     ctx.stack === undefined
       ? undefined
-      : await (await import('../../../shared/aws/stack-config.ts')).refreshStackConfig(ctx.stack, ctx.configFile);
+      : await (await import('#features/shared/aws/stack-config.ts')).refreshStackConfig(ctx.stack, ctx.configFile);
   const { config } = await loadConfig(
     ctx.configFile,
     { cwd: ctx.resolvePath('.'), env: ctx.secrets.env },
@@ -352,7 +352,7 @@ function buildRetainStep(stack: string, { name }: RecoveredNode, restored: reado
       if (owner === undefined) unplaced.push(component);
       else stacks.add(owner);
     }
-    const { listDeletableResources } = await import('../../../../aws/deployment/stack-config.ts');
+    const { listDeletableResources } = await import('#aws/deployment/stack-config.ts');
     const read = await Promise.all([...stacks].map((each) => tryRead(() => listDeletableResources(each))));
     const deletable = read.flatMap((each) => (each.failure === undefined ? each.value : []));
     if (deletable.length > 0) return notDone(`a deployment could delete ${deletable.join(', ')}`);

@@ -1,27 +1,27 @@
-import { readRestoredComponents, requireReading } from '../../../../../lambdas/drill-check/evaluate.ts';
-import { run as query } from '../../../../../lambdas/drill-read/run.ts';
-import { createDrillJanitor } from '../../../../aws/drills/janitor.ts';
-import { createRestoredDatabaseReader } from '../../../../aws/drills/reader.ts';
-import { createRdsClient } from '../../../../aws/snapshots/client.ts';
-import { isSetNode } from '../../../../config/order.ts';
+import { createDrillJanitor } from '#aws/drills/janitor.ts';
+import { createRestoredDatabaseReader } from '#aws/drills/reader.ts';
+import { createRdsClient } from '#aws/snapshots/client.ts';
+import { isSetNode } from '#config/order.ts';
 import {
   buildDrillTags,
   buildIsolatedRestoreTarget,
   DRILL_PREFIX,
   getDrillCopyName,
   hasTimeToRestore,
-} from '../../../../core/drills/copies.ts';
-import { CopyBusy } from '../../../../core/drills/ports.ts';
-import { getErrorMessage, LedgerholdError } from '../../../../core/errors.ts';
-import { ComponentName } from '../../../../core/names.ts';
-import { mapSettingsToRegion } from '../../../../core/restore/other-region.ts';
-import type { RestorePlan } from '../../../../core/restore/plan.ts';
-import type { RdsTarget } from '../../../../core/restore/rds.ts';
-import { sha256 } from '../../../../io/crypto/digest.ts';
-import { findDatabaseName } from '../../../../io/postgres/database-name.ts';
-import { pause } from '../../../../local/timers.ts';
-import type { Context } from '../../../shared/context.ts';
-import { findRdsTarget } from '../../../shared/databases/rds-database.ts';
+} from '#core/drills/copies.ts';
+import { CopyBusy } from '#core/drills/ports.ts';
+import { getErrorMessage, LedgerholdError } from '#core/errors.ts';
+import { ComponentName } from '#core/names.ts';
+import { mapSettingsToRegion } from '#core/restore/other-region.ts';
+import type { RestorePlan } from '#core/restore/plan.ts';
+import type { RdsTarget } from '#core/restore/rds.ts';
+import type { Context } from '#features/shared/context.ts';
+import { findRdsTarget } from '#features/shared/databases/rds-database.ts';
+import { sha256 } from '#io/crypto/digest.ts';
+import { findDatabaseName } from '#io/postgres/database-name.ts';
+import { readRestoredComponents, requireReading } from '#lambdas/drill-check/evaluate.ts';
+import { run as query } from '#lambdas/drill-read/run.ts';
+import { pause } from '#local/timers.ts';
 import type { KindTest, SecondAccount, SetTest, TestPart } from '../../contracts/set-test.ts';
 import { createTestContext, NeedMissing } from '../../loop/run-list.ts';
 import { planRdsNeeds } from './needs.ts';

@@ -1,6 +1,6 @@
-import { tryRead } from '../../../../core/errors.ts';
-import type { RestorePlan, TieTask } from '../../../../core/restore/plan.ts';
-import { listRdsTargets, type RdsTarget } from '../../../../core/restore/rds.ts';
+import { tryRead } from '#core/errors.ts';
+import type { RestorePlan, TieTask } from '#core/restore/plan.ts';
+import { listRdsTargets, type RdsTarget } from '#core/restore/rds.ts';
 import {
   type DatabaseTies,
   describeTie,
@@ -10,9 +10,9 @@ import {
   planTies,
   type Tie,
   type TieScope,
-} from '../../../../core/restore/rds-ties.ts';
-import { byHand, cannotTell, DONE, notDone, type StepCheck } from '../../../../core/restore/steps.ts';
-import { mapConcurrent } from '../../../../io/async/map-concurrent.ts';
+} from '#core/restore/rds-ties.ts';
+import { byHand, cannotTell, DONE, notDone, type StepCheck } from '#core/restore/steps.ts';
+import { mapConcurrent } from '#io/async/map-concurrent.ts';
 import type { RunCondition, Step } from '../../contracts/recovery.ts';
 import type { Copy } from './old-copy.ts';
 import { openRdsClientInPlanRegion } from './plan.ts';

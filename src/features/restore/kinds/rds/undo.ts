@@ -3,15 +3,15 @@ import {
   describeUncheckedLoss,
   NO_NEIGHBORS_TITLE,
   OTHER_DATABASES,
-} from '../../../../core/restore/neighbors.ts';
-import { createNotes } from '../../../../core/restore/notes/notes.ts';
-import type { RestorePlan } from '../../../../core/restore/plan.ts';
-import { listRdsTargets } from '../../../../core/restore/rds.ts';
-import type { RestoreEntry } from '../../../../core/restore/restore-log.ts';
-import { computePlanDigest } from '../../../../vault/records/restores.ts';
-import { readRestoreLog } from '../../../../vault/sets/backup-guard.ts';
-import { findRdsTarget } from '../../../shared/databases/rds-database.ts';
-import { UsageError } from '../../../shared/usage-error.ts';
+} from '#core/restore/neighbors.ts';
+import { createNotes } from '#core/restore/notes/notes.ts';
+import type { RestorePlan } from '#core/restore/plan.ts';
+import { listRdsTargets } from '#core/restore/rds.ts';
+import type { RestoreEntry } from '#core/restore/restore-log.ts';
+import { findRdsTarget } from '#features/shared/databases/rds-database.ts';
+import { UsageError } from '#features/shared/usage-error.ts';
+import { computePlanDigest } from '#vault/records/restores.ts';
+import { readRestoreLog } from '#vault/sets/backup-guard.ts';
 import type { RdsUndone } from '../../contracts/results.ts';
 import type { SetJob } from '../../contracts/target.ts';
 import { unblockBackupsIfAllUndone } from '../../records/markers.ts';

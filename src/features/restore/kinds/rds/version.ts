@@ -1,11 +1,11 @@
-import { readOrElse, tryRead } from '../../../../core/errors.ts';
-import { isAuroraClusterTarget, type RdsTarget } from '../../../../core/restore/rds.ts';
+import { readOrElse, tryRead } from '#core/errors.ts';
+import { isAuroraClusterTarget, type RdsTarget } from '#core/restore/rds.ts';
 import {
   chooseOfferedVersion,
   type DatedVersion,
   findVersionAt,
   type RestoredVersion,
-} from '../../../../core/restore/rds-versions.ts';
+} from '#core/restore/rds-versions.ts';
 
 export const getTargetRegion = ({ snapshot }: RdsTarget): string => snapshot.arn.split(':')[3] ?? '';
 
@@ -14,7 +14,7 @@ export async function queryRestoredVersion(target: RdsTarget, isLogEnd = false):
   const { snapshot, log } = target;
   if (log === undefined) return querySnapshotVersion(target);
 
-  const { fetchVersionHistory } = await import('../../../../aws/snapshots/versions.ts');
+  const { fetchVersionHistory } = await import('#aws/snapshots/versions.ts');
   const query = () =>
     fetchVersionHistory(getTargetRegion(target), { kind: snapshot.kind, id: log.source }, log.deleted);
   // oxlint-disable-next-line ledgerhold/no-dropped-failure -- the result says that the version is not certain
@@ -37,7 +37,7 @@ export async function queryRestoredVersion(target: RdsTarget, isLogEnd = false):
 
 /** `ModifyDBSnapshot` can upgrade a snapshot after the backup has recorded its version. */
 async function querySnapshotVersion(target: RdsTarget): Promise<RestoredVersion> {
-  const rds = (await import('../../../../aws/snapshots/open.ts')).openSnapshotRestorer(getTargetRegion(target));
+  const rds = (await import('#aws/snapshots/open.ts')).openSnapshotRestorer(getTargetRegion(target));
   // oxlint-disable-next-line ledgerhold/no-dropped-failure -- the result says that the version is not certain
   const found = await tryRead(() => rds.snapshot(target));
   if (found.failure !== undefined) return { version: target.snapshot.engineVersion, isCertain: false };
@@ -57,7 +57,7 @@ export async function queryVersionOffer(target: RdsTarget): Promise<VersionOffer
   const { kind, engine, engineVersion } = target.snapshot;
   if (kind !== 'cluster' || target.log !== undefined) return { state: 'offered' };
 
-  const { fetchOfferedVersions } = await import('../../../../aws/snapshots/versions.ts');
+  const { fetchOfferedVersions } = await import('#aws/snapshots/versions.ts');
   const offered = await tryRead(() => fetchOfferedVersions(getTargetRegion(target), engine));
   if (offered.failure !== undefined) return { state: 'unknown', why: offered.failure.message };
   if (offered.value.length === 0) return { state: 'unknown', why: 'it lists no version' };

@@ -1,13 +1,13 @@
 import { json } from 'node:stream/consumers';
-import type { RestorePlan } from '../../../../core/restore/plan.ts';
-import { createKubectl } from '../../../../io/volumes/kubectl.ts';
-import { type ClaimReplacement, prepareClaimReplacement } from '../../../../io/volumes/replace-claim.ts';
-import { RestoringClaim, VOLUME_CLAIM } from '../../../../io/volumes/snapshot.ts';
-import type { SetNode } from '../../../../protocols/schema/node-schema.ts';
-import { formatVolumeLocation } from '../../../../protocols/schema/volumes.ts';
-import type { Context } from '../../../shared/context.ts';
-import { listNodeVolumes } from '../../../shared/inventory/node-snapshots.ts';
-import { UsageError } from '../../../shared/usage-error.ts';
+import type { RestorePlan } from '#core/restore/plan.ts';
+import type { Context } from '#features/shared/context.ts';
+import { listNodeVolumes } from '#features/shared/inventory/node-snapshots.ts';
+import { UsageError } from '#features/shared/usage-error.ts';
+import { createKubectl } from '#io/volumes/kubectl.ts';
+import { type ClaimReplacement, prepareClaimReplacement } from '#io/volumes/replace-claim.ts';
+import { RestoringClaim, VOLUME_CLAIM } from '#io/volumes/snapshot.ts';
+import type { SetNode } from '#protocols/schema/node-schema.ts';
+import { formatVolumeLocation } from '#protocols/schema/volumes.ts';
 import { PlanOutdated } from '../../shared/errors.ts';
 import { openArtifactForRestore } from '../../shared/open-artifact.ts';
 

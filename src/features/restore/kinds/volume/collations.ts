@@ -1,10 +1,10 @@
-import { tryRead } from '../../../../core/errors.ts';
-import { cannotTell, DONE, type StepCheck } from '../../../../core/restore/steps.ts';
-import { type PostgresSource, parseConnection } from '../../../../io/postgres/connection.ts';
-import { isServerFullError } from '../../../../io/postgres/failures.ts';
-import { quoteIdentifier } from '../../../../io/postgres/quote.ts';
-import { type CollationMismatch, queryCollationMismatches } from '../../../../io/postgres/servers/collations.ts';
-import { openSession } from '../../../../io/postgres/sessions/session.ts';
+import { tryRead } from '#core/errors.ts';
+import { cannotTell, DONE, type StepCheck } from '#core/restore/steps.ts';
+import { type PostgresSource, parseConnection } from '#io/postgres/connection.ts';
+import { isServerFullError } from '#io/postgres/failures.ts';
+import { quoteIdentifier } from '#io/postgres/quote.ts';
+import { type CollationMismatch, queryCollationMismatches } from '#io/postgres/servers/collations.ts';
+import { openSession } from '#io/postgres/sessions/session.ts';
 import type { RunCondition, RunState } from '../../contracts/recovery.ts';
 import type { RecoveredNode } from '../../deployment/node.ts';
 

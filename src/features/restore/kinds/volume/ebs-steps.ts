@@ -1,8 +1,8 @@
-import type { Command } from '../../../../core/restore/plan.ts';
-import { byHand } from '../../../../core/restore/steps.ts';
-import type { LostVolume } from '../../../../core/restore/volumes.ts';
-import type { EbsVolume } from '../../../../core/sets/volumes-ebs.ts';
-import { quoteShellArg } from '../../../../core/text/shell-quote.ts';
+import type { Command } from '#core/restore/plan.ts';
+import { byHand } from '#core/restore/steps.ts';
+import type { LostVolume } from '#core/restore/volumes.ts';
+import type { EbsVolume } from '#core/sets/volumes-ebs.ts';
+import { quoteShellArg } from '#core/text/shell-quote.ts';
 
 /** An EBS volume that is restored from its snapshot. */
 export interface LostEbsVolume extends Pick<LostVolume, 'components' | 'isServer'> {

@@ -1,7 +1,7 @@
-import { parseConnection } from '../../../../io/postgres/connection.ts';
-import { DatabaseUnavailable } from '../../../../io/postgres/errors.ts';
-import { openSession } from '../../../../io/postgres/sessions/session.ts';
-import { pause } from '../../../../local/timers.ts';
+import { parseConnection } from '#io/postgres/connection.ts';
+import { DatabaseUnavailable } from '#io/postgres/errors.ts';
+import { openSession } from '#io/postgres/sessions/session.ts';
+import { pause } from '#local/timers.ts';
 import type { SetJob } from '../../contracts/target.ts';
 import { FenceMissing } from '../../shared/errors.ts';
 import { verifyCurrentSet } from '../../shared/planned-set.ts';

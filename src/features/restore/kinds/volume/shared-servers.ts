@@ -1,8 +1,8 @@
-import { isSetNode } from '../../../../config/order.ts';
-import type { RestorePlan } from '../../../../core/restore/plan.ts';
-import { byHand } from '../../../../core/restore/steps.ts';
-import type { Context } from '../../../shared/context.ts';
-import { resolvePostgresSource } from '../../../shared/nodes.ts';
+import { isSetNode } from '#config/order.ts';
+import type { RestorePlan } from '#core/restore/plan.ts';
+import { byHand } from '#core/restore/steps.ts';
+import type { Context } from '#features/shared/context.ts';
+import { resolvePostgresSource } from '#features/shared/nodes.ts';
 import type { Step } from '../../contracts/recovery.ts';
 import { formatServerAddress } from '../../shared/server-address.ts';
 import { readOrWarn } from '../../shared/unread.ts';

@@ -1,10 +1,10 @@
-import type { RestorePlan } from '../../../../core/restore/plan.ts';
-import { parseRestoreMark } from '../../../../core/restore/state.ts';
-import { getReadingIfKnown } from '../../../../core/sets/positions.ts';
-import { parseConnection } from '../../../../io/postgres/connection.ts';
-import { queryDatabaseFacts } from '../../../../io/postgres/restore.ts';
-import { createTargetInUseError, withDatabaseServer } from '../../../../io/postgres/servers/database-server.ts';
-import { withSetProtectedFromRetention } from '../../../backup/hold-set.ts';
+import type { RestorePlan } from '#core/restore/plan.ts';
+import { parseRestoreMark } from '#core/restore/state.ts';
+import { getReadingIfKnown } from '#core/sets/positions.ts';
+import { withSetProtectedFromRetention } from '#features/backup/hold-set.ts';
+import { parseConnection } from '#io/postgres/connection.ts';
+import { queryDatabaseFacts } from '#io/postgres/restore.ts';
+import { createTargetInUseError, withDatabaseServer } from '#io/postgres/servers/database-server.ts';
 import type { ApplyResult } from '../../contracts/results.ts';
 import type { RestoreTarget, SetJob } from '../../contracts/target.ts';
 import { FenceMissing, PlanOutdated, VolumeNotBack } from '../../shared/errors.ts';

@@ -1,14 +1,10 @@
-import { readOrElse, runBestEffort } from '../../../../core/errors.ts';
-import {
-  APP_OFFSET_TO_REACH,
-  APP_READING_PROBLEM,
-  RESTORED_APP_OFFSET,
-} from '../../../../core/restore/notes/ledgers.ts';
-import { UNMADE_CHECK } from '../../../../core/restore/notes/run.ts';
-import type { Notice } from '../../../../core/restore/notices.ts';
-import { APP_READING_STEP } from '../../../../core/restore/outcome.ts';
-import { byHand, cannotTell, DONE, notDone, type StepCheck } from '../../../../core/restore/steps.ts';
-import { findOffset, getOffsetToReach } from '../../../../protocols/canton/ingestion.ts';
+import { readOrElse, runBestEffort } from '#core/errors.ts';
+import { APP_OFFSET_TO_REACH, APP_READING_PROBLEM, RESTORED_APP_OFFSET } from '#core/restore/notes/ledgers.ts';
+import { UNMADE_CHECK } from '#core/restore/notes/run.ts';
+import type { Notice } from '#core/restore/notices.ts';
+import { APP_READING_STEP } from '#core/restore/outcome.ts';
+import { byHand, cannotTell, DONE, notDone, type StepCheck } from '#core/restore/steps.ts';
+import { findOffset, getOffsetToReach } from '#protocols/canton/ingestion.ts';
 import type { RunState, Step } from '../../contracts/recovery.ts';
 import type { RecoveredNode } from '../../deployment/node.ts';
 import { hasNoOffset, listParticipantApps, type NodeDatabase, readIngestion, readPosition } from './apps.ts';

@@ -1,9 +1,9 @@
-import { type DatabaseReader, type DatabaseUsers, type Ingestion } from '../../../../core/aws/probe.ts';
-import { readOrElse } from '../../../../core/errors.ts';
-import { groupAppsByParticipant } from '../../../../protocols/canton/ingestion.ts';
-import type { ReadingResult } from '../../../../protocols/shared/tables.ts';
-import type { Context } from '../../../shared/context.ts';
-import { openDatabase } from '../../../shared/databases/database-readers.ts';
+import { type DatabaseReader, type DatabaseUsers, type Ingestion } from '#core/aws/probe.ts';
+import { readOrElse } from '#core/errors.ts';
+import type { Context } from '#features/shared/context.ts';
+import { openDatabase } from '#features/shared/databases/database-readers.ts';
+import { groupAppsByParticipant } from '#protocols/canton/ingestion.ts';
+import type { ReadingResult } from '#protocols/shared/tables.ts';
 import { findSetOf, type RecoveredNode } from '../../deployment/node.ts';
 import { isRefusedQuestion, isUnread, retryUnread } from '../../shared/unread.ts';
 

@@ -1,15 +1,15 @@
 import * as z from 'zod';
-import { defineError } from '../../../../core/errors.ts';
-import { parseUserTime } from '../../../../core/time/parse-time.ts';
-import { HostUnreachable, RequestTimedOut } from '../../../../io/http/http-errors.ts';
-import { RpcUnavailable } from '../../../../io/http/json-rpc-errors.ts';
-import { deduplicationWaits } from '../../../../protocols/canton/waits.ts';
-import { createLedgerApi } from '../../../../protocols/canton-users/ledger-api.ts';
-import { fetchSynchronizerTimes, type SynchronizerTime } from '../../../../protocols/canton-users/times.ts';
-import type { Context } from '../../../shared/context.ts';
-import type { Json } from '../../../shared/json.ts';
-import { createNodePorts } from '../../../shared/ledgers/ledger-ports.ts';
-import { UsageError } from '../../../shared/usage-error.ts';
+import { defineError } from '#core/errors.ts';
+import { parseUserTime } from '#core/time/parse-time.ts';
+import type { Context } from '#features/shared/context.ts';
+import type { Json } from '#features/shared/json.ts';
+import { createNodePorts } from '#features/shared/ledgers/ledger-ports.ts';
+import { UsageError } from '#features/shared/usage-error.ts';
+import { HostUnreachable, RequestTimedOut } from '#io/http/http-errors.ts';
+import { RpcUnavailable } from '#io/http/json-rpc-errors.ts';
+import { deduplicationWaits } from '#protocols/canton/waits.ts';
+import { createLedgerApi } from '#protocols/canton-users/ledger-api.ts';
+import { fetchSynchronizerTimes, type SynchronizerTime } from '#protocols/canton-users/times.ts';
 import { judgeWait, pollWaits, type WaitState } from '../../survey/waits.ts';
 import { requireCantonUsersNode } from './users.ts';
 

@@ -1,13 +1,9 @@
-import { readOrElse } from '../../../../core/errors.ts';
-import { RESTORED_AT } from '../../../../core/restore/notes/databases.ts';
-import {
-  CATCH_UP_CHANGED_AT_MS,
-  CATCH_UP_PROGRESS,
-  RESTARTED_WHEN_IDLE,
-} from '../../../../core/restore/notes/ledgers.ts';
-import { COMMANDS_STATE } from '../../../../core/restore/notes/loop.ts';
-import type { RestorePlan } from '../../../../core/restore/plan.ts';
-import { byHand, cannotTell, DONE, notDone } from '../../../../core/restore/steps.ts';
+import { readOrElse } from '#core/errors.ts';
+import { RESTORED_AT } from '#core/restore/notes/databases.ts';
+import { CATCH_UP_CHANGED_AT_MS, CATCH_UP_PROGRESS, RESTARTED_WHEN_IDLE } from '#core/restore/notes/ledgers.ts';
+import { COMMANDS_STATE } from '#core/restore/notes/loop.ts';
+import type { RestorePlan } from '#core/restore/plan.ts';
+import { byHand, cannotTell, DONE, notDone } from '#core/restore/steps.ts';
 import type { RunCondition, RunState, Step } from '../../contracts/recovery.ts';
 import { checkAppsDown } from '../../deployment/control.ts';
 import type { RecoveredNode } from '../../deployment/node.ts';

@@ -1,10 +1,10 @@
-import { listRestoredParts } from '../../../../core/restore/network-plan.ts';
-import { RestoreEntry } from '../../../../core/restore/restore-log.ts';
-import { readNotes } from '../../../../core/sets/notes.ts';
-import { getRestoreKey } from '../../../../vault/layout/layout.ts';
-import { readIfTrusted, resolveTrustedKeys } from '../../../../vault/logs/trust.ts';
-import { findNewestManifest } from '../../../../vault/sets/newest.ts';
-import { type NodeSuspension, openSuspensions } from '../../../../vault/sets/suspensions.ts';
+import { listRestoredParts } from '#core/restore/network-plan.ts';
+import { RestoreEntry } from '#core/restore/restore-log.ts';
+import { readNotes } from '#core/sets/notes.ts';
+import { getRestoreKey } from '#vault/layout/layout.ts';
+import { readIfTrusted, resolveTrustedKeys } from '#vault/logs/trust.ts';
+import { findNewestManifest } from '#vault/sets/newest.ts';
+import { type NodeSuspension, openSuspensions } from '#vault/sets/suspensions.ts';
 import type { DatabaseOrFailoverPlan } from '../../contracts/ledger.ts';
 import type { StepSource } from '../../contracts/recovery.ts';
 import { findSetOf, type RecoveredNode } from '../../deployment/node.ts';

@@ -1,5 +1,5 @@
-import type { Notice } from '../../../../core/restore/notices.ts';
-import { mapConcurrent } from '../../../../io/async/map-concurrent.ts';
+import type { Notice } from '#core/restore/notices.ts';
+import { mapConcurrent } from '#io/async/map-concurrent.ts';
 import type { DatabaseOrFailoverPlan, LedgerNeeds } from '../../contracts/ledger.ts';
 import type { StepSource } from '../../contracts/recovery.ts';
 import type { RecoveredNode } from '../../deployment/node.ts';

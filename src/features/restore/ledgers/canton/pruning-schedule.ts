@@ -1,9 +1,9 @@
-import type { PruningSchedule } from '../../../../core/aws/probe.ts';
-import { parseConnection } from '../../../../io/postgres/connection.ts';
-import { quoteIdentifier } from '../../../../io/postgres/quote.ts';
-import { type OwnedSession, openSession, quoteLiteral } from '../../../../io/postgres/sessions/session.ts';
-import { SCHEDULE_TABLE } from '../../../../protocols/canton/ingestion.ts';
-import type { Context } from '../../../shared/context.ts';
+import type { PruningSchedule } from '#core/aws/probe.ts';
+import type { Context } from '#features/shared/context.ts';
+import { parseConnection } from '#io/postgres/connection.ts';
+import { quoteIdentifier } from '#io/postgres/quote.ts';
+import { type OwnedSession, openSession, quoteLiteral } from '#io/postgres/sessions/session.ts';
+import { SCHEDULE_TABLE } from '#protocols/canton/ingestion.ts';
 import type { RecoveredNode } from '../../deployment/node.ts';
 import { resolveSourcesWithSuperuserLogin } from '../../shared/sources.ts';
 

@@ -1,14 +1,14 @@
-import type { PruningSchedule } from '../../../../core/aws/probe.ts';
-import { readOrElse } from '../../../../core/errors.ts';
+import type { PruningSchedule } from '#core/aws/probe.ts';
+import { readOrElse } from '#core/errors.ts';
 import {
   APP_READING_PROBLEM,
   PRUNING_DECISION,
   PRUNING_PUT_BACK,
   type Suspension,
-} from '../../../../core/restore/notes/ledgers.ts';
-import type { Notice } from '../../../../core/restore/notices.ts';
-import { byHand, cannotTell, DONE, notDone, type StepCheck } from '../../../../core/restore/steps.ts';
-import { findOffset, formatSetSchedule, SCHEDULE_TABLE } from '../../../../protocols/canton/ingestion.ts';
+} from '#core/restore/notes/ledgers.ts';
+import type { Notice } from '#core/restore/notices.ts';
+import { byHand, cannotTell, DONE, notDone, type StepCheck } from '#core/restore/steps.ts';
+import { findOffset, formatSetSchedule, SCHEDULE_TABLE } from '#protocols/canton/ingestion.ts';
 import type { RunCondition, RunState, Step } from '../../contracts/recovery.ts';
 import type { RecoveredNode } from '../../deployment/node.ts';
 import { warnOnFailure } from '../../records/entries.ts';

@@ -1,7 +1,7 @@
-import { formatCompose, isStartedDirectly } from '../../../../core/restore/compose-call.ts';
-import type { Command } from '../../../../core/restore/plan.ts';
-import { quoteShellArg } from '../../../../core/text/shell-quote.ts';
-import { hasOption, wrapInComposeDir } from '../../../../protocols/splice/disaster/deployment.ts';
+import { formatCompose, isStartedDirectly } from '#core/restore/compose-call.ts';
+import type { Command } from '#core/restore/plan.ts';
+import { quoteShellArg } from '#core/text/shell-quote.ts';
+import { hasOption, wrapInComposeDir } from '#protocols/splice/disaster/deployment.ts';
 import type { RecoveredNode } from '../../deployment/node.ts';
 
 const SETTING = 'canton.participants.participant.parameters.connect-to-synchronizers-on-startup=false';

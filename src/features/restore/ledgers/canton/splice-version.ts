@@ -1,8 +1,8 @@
-import { tryRead } from '../../../../core/errors.ts';
-import { isOlderVersion } from '../../../../core/parsing/versions.ts';
-import { byHand, cannotTell, DONE, notDone, type StepCheck } from '../../../../core/restore/steps.ts';
-import type { Manifest } from '../../../../core/sets/manifest.ts';
-import { describeUpgradeSinceSet } from '../../../shared/ledgers/network-upgrade.ts';
+import { tryRead } from '#core/errors.ts';
+import { isOlderVersion } from '#core/parsing/versions.ts';
+import { byHand, cannotTell, DONE, notDone, type StepCheck } from '#core/restore/steps.ts';
+import type { Manifest } from '#core/sets/manifest.ts';
+import { describeUpgradeSinceSet } from '#features/shared/ledgers/network-upgrade.ts';
 import type { RunState, Step } from '../../contracts/recovery.ts';
 import type { RecoveredNode } from '../../deployment/node.ts';
 import { readInstalledSplice } from '../../deployment/query-deployment.ts';

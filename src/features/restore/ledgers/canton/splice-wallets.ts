@@ -1,8 +1,8 @@
-import type { DatabaseUsers, UserParty } from '../../../../core/aws/probe.ts';
-import { readOrElse } from '../../../../core/errors.ts';
-import { COMPARED_IDENTITY } from '../../../../core/restore/notes/databases.ts';
-import type { Notice, RunFindings, WalletBinding } from '../../../../core/restore/notices.ts';
-import type { SpliceNode } from '../../../../protocols/splice/schema.ts';
+import type { DatabaseUsers, UserParty } from '#core/aws/probe.ts';
+import { readOrElse } from '#core/errors.ts';
+import { COMPARED_IDENTITY } from '#core/restore/notes/databases.ts';
+import type { Notice, RunFindings, WalletBinding } from '#core/restore/notices.ts';
+import type { SpliceNode } from '#protocols/splice/schema.ts';
 import {
   ADMIN_TOKEN_HINT,
   buildWalletBinding,
@@ -15,7 +15,7 @@ import {
   WALLETS_SQL,
   type WalletHost,
   WHY_NOT_REGISTER,
-} from '../../../../protocols/splice/wallet-users.ts';
+} from '#protocols/splice/wallet-users.ts';
 import type { RunState } from '../../contracts/recovery.ts';
 import type { RecoveredNode } from '../../deployment/node.ts';
 import { hasAppCaughtUp } from './app-reading.ts';

@@ -1,10 +1,10 @@
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
-import type { BlockFile } from '../../../../core/chain/chain.ts';
-import { getErrorCode, getErrorMessage } from '../../../../core/errors.ts';
-import type { ChainRestorePlan } from '../../../../core/restore/chain-plan.ts';
-import { getStepLabel } from '../../../../core/sets/drill-step-labels.ts';
-import { getChainFileKey } from '../../../../vault/layout/layout.ts';
+import type { BlockFile } from '#core/chain/chain.ts';
+import { getErrorCode, getErrorMessage } from '#core/errors.ts';
+import type { ChainRestorePlan } from '#core/restore/chain-plan.ts';
+import { getStepLabel } from '#core/sets/drill-step-labels.ts';
+import { getChainFileKey } from '#vault/layout/layout.ts';
 import type { RunStep } from '../../shared/drill-steps.ts';
 import { PlanOutdated } from '../../shared/errors.ts';
 import { assertAncientFolderUsable, claimAncientFolder, releaseAncientFolder } from './ancient-folder.ts';

@@ -1,11 +1,11 @@
-import { openDecompressed } from '../../../../io/compression/decompressed-file.ts';
-import { createKeccak256 } from '../../../../protocols/ethereum/blocks/keccak.ts';
-import { splitBlocks } from '../../../../protocols/ethereum/blocks/split-blocks.ts';
-import { ChainBroken } from '../../../../protocols/ethereum/errors.ts';
-import { toProblemError } from '../../../../protocols/ethereum/export-range.ts';
-import type { LiveNode } from '../../../../protocols/ethereum/restore/live-node.ts';
-import { verifyChainFile } from '../../../../protocols/ethereum/verify-file.ts';
-import { readParentHash } from '../../../../vault/chain/replaced-blocks.ts';
+import { openDecompressed } from '#io/compression/decompressed-file.ts';
+import { createKeccak256 } from '#protocols/ethereum/blocks/keccak.ts';
+import { splitBlocks } from '#protocols/ethereum/blocks/split-blocks.ts';
+import { ChainBroken } from '#protocols/ethereum/errors.ts';
+import { toProblemError } from '#protocols/ethereum/export-range.ts';
+import type { LiveNode } from '#protocols/ethereum/restore/live-node.ts';
+import { verifyChainFile } from '#protocols/ethereum/verify-file.ts';
+import { readParentHash } from '#vault/chain/replaced-blocks.ts';
 import type { BlockHashSource } from './survivors.ts';
 
 /**

@@ -1,5 +1,5 @@
-import type { BlockRef } from '../../../../core/chain/chain.ts';
-import { toHexQuantity } from '../../../../protocols/ethereum/clients.ts';
+import type { BlockRef } from '#core/chain/chain.ts';
+import { toHexQuantity } from '#protocols/ethereum/clients.ts';
 import type { ChainClient } from './client.ts';
 import { ClientFailed, RestoredChainDiffers } from './errors.ts';
 import { type CallClient, withRunningClient } from './running-client.ts';

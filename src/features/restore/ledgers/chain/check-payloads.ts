@@ -1,9 +1,9 @@
 import { existsSync } from 'node:fs';
 import { rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { isQuorumWithoutConsensusEngine } from '../../../../protocols/ethereum/restore/import-method.ts';
-import { MAX_HASHES } from '../../../../protocols/ethereum/restore/private-state.ts';
-import { getLowercasedGenesisConfig, normalizeRules } from '../../../../protocols/ethereum/restore/rules.ts';
+import { isQuorumWithoutConsensusEngine } from '#protocols/ethereum/restore/import-method.ts';
+import { MAX_HASHES } from '#protocols/ethereum/restore/private-state.ts';
+import { getLowercasedGenesisConfig, normalizeRules } from '#protocols/ethereum/restore/rules.ts';
 import { type ChainClient, initChain } from './client.ts';
 import { withRunningClient } from './running-client.ts';
 

@@ -1,12 +1,12 @@
 import * as z from 'zod';
-import { BlockNumber } from '../../../../core/chain/chain.ts';
-import { LedgerholdError, type ReadResult, tryRead } from '../../../../core/errors.ts';
-import type { ChainRestorePlan } from '../../../../core/restore/chain-plan.ts';
-import { CheckedStep } from '../../../../core/restore/steps.ts';
-import { mapConcurrent } from '../../../../io/async/map-concurrent.ts';
-import { pause } from '../../../../local/timers.ts';
-import type { VaultContext } from '../../../shared/context.ts';
-import { UsageError } from '../../../shared/usage-error.ts';
+import { BlockNumber } from '#core/chain/chain.ts';
+import { LedgerholdError, type ReadResult, tryRead } from '#core/errors.ts';
+import type { ChainRestorePlan } from '#core/restore/chain-plan.ts';
+import { CheckedStep } from '#core/restore/steps.ts';
+import type { VaultContext } from '#features/shared/context.ts';
+import { UsageError } from '#features/shared/usage-error.ts';
+import { mapConcurrent } from '#io/async/map-concurrent.ts';
+import { pause } from '#local/timers.ts';
 import { findChainConfig, listNamedNodes, type NamedNode, toNamedNode } from './survey.ts';
 
 const CheckedNode = z.strictObject({

@@ -1,6 +1,6 @@
-import { isOlderVersion } from '../../../../core/parsing/versions.ts';
-import type { Client } from '../../../../protocols/ethereum/clients.ts';
-import { CLIENT_COMMANDS } from '../../../../protocols/ethereum/restore/client-commands.ts';
+import { isOlderVersion } from '#core/parsing/versions.ts';
+import type { Client } from '#protocols/ethereum/clients.ts';
+import { CLIENT_COMMANDS } from '#protocols/ethereum/restore/client-commands.ts';
 import { DeploymentUnreadable } from '../../deployment/deployment.ts';
 
 export interface NodeDifference {

@@ -1,12 +1,14 @@
-import type { EthereumNode } from '../../../../config/nodes.ts';
-import { tryRead } from '../../../../core/errors.ts';
-import { tryParseJson } from '../../../../core/parsing/json.ts';
-import type { ClientContainer } from '../../../../core/restore/client-container.ts';
-import { quoteShellArg } from '../../../../core/text/shell-quote.ts';
-import { memoize } from '../../../../io/async/memoize.ts';
-import { buildDockerRun } from '../../../../protocols/ethereum/restore/docker-run.ts';
-import { type Mounts, toHostPath } from '../../../../protocols/ethereum/restore/mounts.ts';
-import { compareBesuRules } from '../../../../protocols/ethereum/restore/rules.ts';
+import type { EthereumNode } from '#config/nodes.ts';
+import { tryRead } from '#core/errors.ts';
+import { tryParseJson } from '#core/parsing/json.ts';
+import type { ClientContainer } from '#core/restore/client-container.ts';
+import { quoteShellArg } from '#core/text/shell-quote.ts';
+import type { LoadedConfig } from '#features/shared/config.ts';
+import { readGenesisJson } from '#features/verify/genesis.ts';
+import { memoize } from '#io/async/memoize.ts';
+import { buildDockerRun } from '#protocols/ethereum/restore/docker-run.ts';
+import { type Mounts, toHostPath } from '#protocols/ethereum/restore/mounts.ts';
+import { compareBesuRules } from '#protocols/ethereum/restore/rules.ts';
 import {
   getBesuDefaults,
   isImportedFromConfigFile,
@@ -14,9 +16,7 @@ import {
   readImportSettings,
   readStorageSettings,
   type StorageDifference,
-} from '../../../../protocols/ethereum/restore/storage-settings.ts';
-import type { LoadedConfig } from '../../../shared/config.ts';
-import { readGenesisJson } from '../../../verify/genesis.ts';
+} from '#protocols/ethereum/restore/storage-settings.ts';
 import { type Asker, askShell, DeploymentUnreadable } from '../../deployment/deployment.ts';
 import { resolveDeployment } from '../../deployment/open.ts';
 import { compareImages, type NodeDifference } from './compare-images.ts';

@@ -1,15 +1,15 @@
-import { runProgram } from '../../../../io/process/program.ts';
-import type { Client } from '../../../../protocols/ethereum/clients.ts';
-import { describeBesuIncompatibility } from '../../../../protocols/ethereum/restore/besu-versions.ts';
-import { CLIENT_COMMANDS, type ClientPaths } from '../../../../protocols/ethereum/restore/client-commands.ts';
-import { buildDockerRun } from '../../../../protocols/ethereum/restore/docker-run.ts';
+import { readGenesisJson } from '#features/verify/genesis.ts';
+import { runProgram } from '#io/process/program.ts';
+import type { Client } from '#protocols/ethereum/clients.ts';
+import { describeBesuIncompatibility } from '#protocols/ethereum/restore/besu-versions.ts';
+import { CLIENT_COMMANDS, type ClientPaths } from '#protocols/ethereum/restore/client-commands.ts';
+import { buildDockerRun } from '#protocols/ethereum/restore/docker-run.ts';
 import {
   describeGethIncompatibility,
   isProofOfStakeOnlyGeth,
   LAST_PRE_POS_GETH,
   needsPreMergeGeth,
-} from '../../../../protocols/ethereum/restore/geth-versions.ts';
-import { readGenesisJson } from '../../../verify/genesis.ts';
+} from '#protocols/ethereum/restore/geth-versions.ts';
 import { requireClientBinary, summarizeErrorOutput } from './client.ts';
 import { assertImagePresent } from './container.ts';
 import { ClientFailed, ClientMissing, ClientTooNew } from './errors.ts';

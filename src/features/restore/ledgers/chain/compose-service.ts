@@ -1,8 +1,8 @@
 import { posix } from 'node:path';
 import * as z from 'zod';
-import { type ComposeProject, formatCompose } from '../../../../core/restore/compose-call.ts';
-import { quoteShellArg } from '../../../../core/text/shell-quote.ts';
-import { findMountPoint, isWithin, type Mounts, toHostPath } from '../../../../protocols/ethereum/restore/mounts.ts';
+import { type ComposeProject, formatCompose } from '#core/restore/compose-call.ts';
+import { quoteShellArg } from '#core/text/shell-quote.ts';
+import { findMountPoint, isWithin, type Mounts, toHostPath } from '#protocols/ethereum/restore/mounts.ts';
 import { type Asker, askShell, parseAnswer, requireOutput } from '../../deployment/deployment.ts';
 
 // What Compose says about a chain's node. Compose itself resolves variables, anchors, `env_file` and overrides.

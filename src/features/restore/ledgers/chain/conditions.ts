@@ -1,5 +1,5 @@
-import { tryRead } from '../../../../core/errors.ts';
-import { cannotTell, DONE, notDone, type StepCheck } from '../../../../core/restore/steps.ts';
+import { tryRead } from '#core/errors.ts';
+import { cannotTell, DONE, notDone, type StepCheck } from '#core/restore/steps.ts';
 import type { RunCondition, RunState } from '../../contracts/recovery.ts';
 import { checkDeploymentDown, checkDeploymentUp } from '../../deployment/control.ts';
 import { passUnlessUnread } from '../../shared/unread.ts';

@@ -1,19 +1,14 @@
 import { randomBytes } from 'node:crypto';
 import { existsSync } from 'node:fs';
-import type { ClientContainer } from '../../../../core/restore/client-container.ts';
-import { type ProgramEnd, runProgram } from '../../../../io/process/program.ts';
-import { findKillSignal } from '../../../../io/process/resources.ts';
-import { type SupervisedProgram, startSupervisedProgram } from '../../../../io/process/supervised-program.ts';
-import type { Client } from '../../../../protocols/ethereum/clients.ts';
-import type { ClientPaths } from '../../../../protocols/ethereum/restore/client-commands.ts';
-import { isClientVariable } from '../../../../protocols/ethereum/restore/client-options.ts';
-import {
-  buildDockerRun,
-  type Mount,
-  placeOwnPaths,
-  toContainerWord,
-} from '../../../../protocols/ethereum/restore/docker-run.ts';
-import type { Mounts } from '../../../../protocols/ethereum/restore/mounts.ts';
+import type { ClientContainer } from '#core/restore/client-container.ts';
+import { type ProgramEnd, runProgram } from '#io/process/program.ts';
+import { findKillSignal } from '#io/process/resources.ts';
+import { type SupervisedProgram, startSupervisedProgram } from '#io/process/supervised-program.ts';
+import type { Client } from '#protocols/ethereum/clients.ts';
+import type { ClientPaths } from '#protocols/ethereum/restore/client-commands.ts';
+import { isClientVariable } from '#protocols/ethereum/restore/client-options.ts';
+import { buildDockerRun, type Mount, placeOwnPaths, toContainerWord } from '#protocols/ethereum/restore/docker-run.ts';
+import type { Mounts } from '#protocols/ethereum/restore/mounts.ts';
 import { ClientFailed, ClientMissing, OwnerUnreachable } from './errors.ts';
 import { readImageDefaults } from './image-defaults.ts';
 import { listNodeMounts } from './node-mounts.ts';

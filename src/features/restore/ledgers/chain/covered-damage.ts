@@ -1,8 +1,8 @@
-import { isStateEncrypted } from '../../../../core/chain/stored-state.ts';
-import type { ChainRestorePlan } from '../../../../core/restore/chain-plan.ts';
-import type { Vault } from '../../../../core/vault.ts';
-import { describeDatabaseFormat } from '../../../../protocols/ethereum/restore/storage.ts';
-import type { VaultContext } from '../../../shared/context.ts';
+import { isStateEncrypted } from '#core/chain/stored-state.ts';
+import type { ChainRestorePlan } from '#core/restore/chain-plan.ts';
+import type { Vault } from '#core/vault.ts';
+import type { VaultContext } from '#features/shared/context.ts';
+import { describeDatabaseFormat } from '#protocols/ethereum/restore/storage.ts';
 import { askClientIfInstalled } from './compatible-client.ts';
 import type { ChainRestore } from './import-job.ts';
 import { isTesseraConnected } from './private-state.ts';

@@ -1,8 +1,8 @@
 import { mkdir, readdir, readFile, rm, stat, utimes, writeFile } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
-import { getErrorCode } from '../../../../core/errors.ts';
-import { FileUnreadable } from '../../../../io/system/file-errors.ts';
-import { createLeaseHolderId, isHolderVisible, isLocalHolderDead } from '../../../../local/holder.ts';
+import { getErrorCode } from '#core/errors.ts';
+import { FileUnreadable } from '#io/system/file-errors.ts';
+import { createLeaseHolderId, isHolderVisible, isLocalHolderDead } from '#local/holder.ts';
 import { DatadirBusy, DatadirUnusable } from './errors.ts';
 
 const PREFIX = 'holder-';

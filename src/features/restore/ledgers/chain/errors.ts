@@ -1,6 +1,6 @@
-import { defineError } from '../../../../core/errors.ts';
-import type { Conflict } from '../../../../core/restore/chain-plan.ts';
-import type { Client } from '../../../../protocols/ethereum/clients.ts';
+import { defineError } from '#core/errors.ts';
+import type { Conflict } from '#core/restore/chain-plan.ts';
+import type { Client } from '#protocols/ethereum/clients.ts';
 
 /** The folder for a restored chain holds something that this restore cannot go on from. */
 export const DatadirNotEmpty = defineError('DatadirNotEmpty', 'refused', (folder: string, why?: string) => [

@@ -1,4 +1,4 @@
-import { describeGenesisUse, type GenesisUse } from '../../../../core/chain/genesis-use.ts';
+import { describeGenesisUse, type GenesisUse } from '#core/chain/genesis-use.ts';
 import type { RunStep } from '../../shared/drill-steps.ts';
 import { NetworkGenesisRefused } from './errors.ts';
 import { mayBeCausedByGenesis, type SwitchingImport } from './genesis-switch.ts';

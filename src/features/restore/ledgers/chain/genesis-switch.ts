@@ -1,6 +1,6 @@
-import { lacksResources } from '../../../../io/process/resources.ts';
-import { listActivationBlocks } from '../../../../protocols/ethereum/genesis/past-rules.ts';
-import { CLIENT_COMMANDS } from '../../../../protocols/ethereum/restore/client-commands.ts';
+import { lacksResources } from '#io/process/resources.ts';
+import { listActivationBlocks } from '#protocols/ethereum/genesis/past-rules.ts';
+import { CLIENT_COMMANDS } from '#protocols/ethereum/restore/client-commands.ts';
 import { readHeadWithClient } from './check-head.ts';
 import { isDatabaseInUse } from './client.ts';
 import { discardUnfinishedDatabase, readMark, updateMark } from './datadir.ts';

@@ -1,4 +1,4 @@
-import type { GenesisUse } from '../../../../core/chain/genesis-use.ts';
+import type { GenesisUse } from '#core/chain/genesis-use.ts';
 import { readMark, updateMark } from './datadir.ts';
 import { type ImportGenesis, NETWORK_GENESIS } from './import-genesis.ts';
 import type { PreparedImport } from './import-job.ts';

@@ -1,10 +1,10 @@
 import { existsSync } from 'node:fs';
-import type { BlockRef } from '../../../../core/chain/chain.ts';
-import { formatNodeId } from '../../../../core/chain/identity.ts';
-import { readEach, tryRead } from '../../../../core/errors.ts';
-import { SEEN_KEY_FILE } from '../../../../core/restore/notes/ledgers.ts';
-import { cannotTell, DONE, notDone, type StepCheck } from '../../../../core/restore/steps.ts';
-import { fetchNodeId, fetchValidatorTest } from '../../../../protocols/ethereum/nodes/node-id.ts';
+import type { BlockRef } from '#core/chain/chain.ts';
+import { formatNodeId } from '#core/chain/identity.ts';
+import { readEach, tryRead } from '#core/errors.ts';
+import { SEEN_KEY_FILE } from '#core/restore/notes/ledgers.ts';
+import { cannotTell, DONE, notDone, type StepCheck } from '#core/restore/steps.ts';
+import { fetchNodeId, fetchValidatorTest } from '#protocols/ethereum/nodes/node-id.ts';
 import type { RunState } from '../../contracts/recovery.ts';
 import { passUnlessUnread } from '../../shared/unread.ts';
 import type { Job } from './job.ts';

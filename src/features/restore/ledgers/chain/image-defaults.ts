@@ -1,5 +1,5 @@
 import * as z from 'zod';
-import { quoteShellArg } from '../../../../core/text/shell-quote.ts';
+import { quoteShellArg } from '#core/text/shell-quote.ts';
 import { type Asker, askShell, parseAnswer, requireOutput } from '../../deployment/deployment.ts';
 import { DOCKER_ACCESS_REMEDY } from './compose-service.ts';
 

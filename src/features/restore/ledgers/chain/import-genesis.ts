@@ -1,9 +1,9 @@
 import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { sha256 } from '../../../../io/crypto/digest.ts';
-import type { Correction } from '../../../../protocols/ethereum/genesis/correct.ts';
-import { chooseImportMethod, type ImportMethod } from '../../../../protocols/ethereum/restore/import-method.ts';
-import { readGenesisJson } from '../../../verify/genesis.ts';
+import { readGenesisJson } from '#features/verify/genesis.ts';
+import { sha256 } from '#io/crypto/digest.ts';
+import type { Correction } from '#protocols/ethereum/genesis/correct.ts';
+import { chooseImportMethod, type ImportMethod } from '#protocols/ethereum/restore/import-method.ts';
 import type { ChainClient } from './client.ts';
 import { describeChanges } from './corrected-genesis.ts';
 

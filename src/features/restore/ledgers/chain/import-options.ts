@@ -1,16 +1,12 @@
 import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import {
-  type ClientOptions,
-  CONFIG_FILE_OPTION,
-  findOptionValue,
-} from '../../../../protocols/ethereum/restore/client-options.ts';
+import { type ClientOptions, CONFIG_FILE_OPTION, findOptionValue } from '#protocols/ethereum/restore/client-options.ts';
 import {
   replaceConfigFile,
   selectImportConfig,
   selectImportOptions,
-} from '../../../../protocols/ethereum/restore/import-options.ts';
-import { toHostPath } from '../../../../protocols/ethereum/restore/mounts.ts';
+} from '#protocols/ethereum/restore/import-options.ts';
+import { toHostPath } from '#protocols/ethereum/restore/mounts.ts';
 import type { ChainClient } from './client.ts';
 import { getMounts } from './container.ts';
 

@@ -1,10 +1,10 @@
 import { createReadStream } from 'node:fs';
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { lacksResources } from '../../../../io/process/resources.ts';
-import { splitBlocks } from '../../../../protocols/ethereum/blocks/split-blocks.ts';
-import { isMethodUnavailable, toHexQuantity } from '../../../../protocols/ethereum/clients.ts';
-import { CHECKPOINT_BLOCKS } from '../../../../protocols/ethereum/restore/import-method.ts';
+import { lacksResources } from '#io/process/resources.ts';
+import { splitBlocks } from '#protocols/ethereum/blocks/split-blocks.ts';
+import { isMethodUnavailable, toHexQuantity } from '#protocols/ethereum/clients.ts';
+import { CHECKPOINT_BLOCKS } from '#protocols/ethereum/restore/import-method.ts';
 import type { BlockImport, ChainClient } from './client.ts';
 import { toClientPath } from './container.ts';
 import { ClientFailed, ImportRefused } from './errors.ts';

@@ -1,10 +1,10 @@
 import { dirname } from 'node:path';
-import type { BlockRef } from '../../../../core/chain/chain.ts';
-import { describeSplit } from '../../../../core/chain/observations.ts';
-import { type LedgerholdError, readEach } from '../../../../core/errors.ts';
-import { DONE, notDone, type StepCheck } from '../../../../core/restore/steps.ts';
-import { findSplit } from '../../../../protocols/ethereum/nodes/split.ts';
-import { findNewestChainManifest } from '../../../../vault/chain/newest-history.ts';
+import type { BlockRef } from '#core/chain/chain.ts';
+import { describeSplit } from '#core/chain/observations.ts';
+import { type LedgerholdError, readEach } from '#core/errors.ts';
+import { DONE, notDone, type StepCheck } from '#core/restore/steps.ts';
+import { findSplit } from '#protocols/ethereum/nodes/split.ts';
+import { findNewestChainManifest } from '#vault/chain/newest-history.ts';
 import { passUnlessUnread } from '../../shared/unread.ts';
 import type { Job } from './job.ts';
 import { askHash, askHeight, isRunning, readHeight } from './network.ts';

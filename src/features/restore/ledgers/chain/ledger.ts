@@ -1,6 +1,6 @@
-import { isChainNode } from '../../../../config/order.ts';
-import { resolveChainManifestSelector } from '../../../../vault/chain/chain-set.ts';
-import { listVaultSubfolderNames } from '../../../../vault/logs/manifests.ts';
+import { isChainNode } from '#config/order.ts';
+import { resolveChainManifestSelector } from '#vault/chain/chain-set.ts';
+import { listVaultSubfolderNames } from '#vault/logs/manifests.ts';
 import type { OwnRestore } from '../../contracts/ledger.ts';
 import { checkRestoredChain } from './check.ts';
 import { testChain } from './drill.ts';

@@ -1,12 +1,12 @@
 import { existsSync, readdirSync, realpathSync } from 'node:fs';
 import { basename, dirname, join, relative } from 'node:path';
-import { tryOrUndefined } from '../../../../core/errors.ts';
-import type { ComposeProject } from '../../../../core/restore/compose-call.ts';
-import { quoteShellArg } from '../../../../core/text/shell-quote.ts';
-import type { Client } from '../../../../protocols/ethereum/clients.ts';
-import { CLIENT_COMMANDS } from '../../../../protocols/ethereum/restore/client-commands.ts';
-import { isWithin, type Mounts } from '../../../../protocols/ethereum/restore/mounts.ts';
-import { readOptionValues } from '../../../../protocols/ethereum/restore/referenced-files.ts';
+import { tryOrUndefined } from '#core/errors.ts';
+import type { ComposeProject } from '#core/restore/compose-call.ts';
+import { quoteShellArg } from '#core/text/shell-quote.ts';
+import type { Client } from '#protocols/ethereum/clients.ts';
+import { CLIENT_COMMANDS } from '#protocols/ethereum/restore/client-commands.ts';
+import { isWithin, type Mounts } from '#protocols/ethereum/restore/mounts.ts';
+import { readOptionValues } from '#protocols/ethereum/restore/referenced-files.ts';
 import type { Asker } from '../../deployment/deployment.ts';
 import { DEFAULT_ANCIENT_FOLDER } from './ancient-folder.ts';
 import {

@@ -1,12 +1,12 @@
 import { closeSync, openSync, readdirSync, readFileSync, realpathSync, statSync } from 'node:fs';
 import { basename, dirname, join, resolve } from 'node:path';
-import { MAX_NODE_FILE_BYTES } from '../../../../core/chain/identity.ts';
-import { getErrorMessage, tryOrUndefined } from '../../../../core/errors.ts';
-import { formatBytes } from '../../../../core/text/format-bytes.ts';
-import type { Client } from '../../../../protocols/ethereum/clients.ts';
-import { deriveNodeId } from '../../../../protocols/ethereum/nodes/node-id.ts';
-import { CLIENT_COMMANDS } from '../../../../protocols/ethereum/restore/client-commands.ts';
-import { isWithin, type Mounts } from '../../../../protocols/ethereum/restore/mounts.ts';
+import { MAX_NODE_FILE_BYTES } from '#core/chain/identity.ts';
+import { getErrorMessage, tryOrUndefined } from '#core/errors.ts';
+import { formatBytes } from '#core/text/format-bytes.ts';
+import type { Client } from '#protocols/ethereum/clients.ts';
+import { deriveNodeId } from '#protocols/ethereum/nodes/node-id.ts';
+import { CLIENT_COMMANDS } from '#protocols/ethereum/restore/client-commands.ts';
+import { isWithin, type Mounts } from '#protocols/ethereum/restore/mounts.ts';
 import { resolveLinks } from './mounted-datadir.ts';
 
 // Nothing shows which files a start script has read. It can read only what its service mounts, so every small file there

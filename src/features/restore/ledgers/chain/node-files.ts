@@ -3,24 +3,24 @@ import { existsSync, lstatSync, statSync } from 'node:fs';
 import { chmod, chown, mkdir, readFile, rename } from 'node:fs/promises';
 import { dirname, join, relative } from 'node:path';
 import { Readable } from 'node:stream';
-import { formatNodeId, type StoredNodeFile } from '../../../../core/chain/identity.ts';
-import { cannotTell, DONE, notDone, type StepCheck } from '../../../../core/restore/steps.ts';
-import { succeeds } from '../../../../io/async/succeeds.ts';
-import { getWriteRemedy } from '../../../../io/system/file-errors.ts';
-import { matchOwnerOfParent } from '../../../../local/state/state-folder.ts';
-import { deriveNodeId } from '../../../../protocols/ethereum/nodes/node-id.ts';
-import { CLIENT_COMMANDS } from '../../../../protocols/ethereum/restore/client-commands.ts';
-import { type EthereumNode, listOwnFiles } from '../../../../protocols/schema/chain-node.ts';
+import { formatNodeId, type StoredNodeFile } from '#core/chain/identity.ts';
+import { cannotTell, DONE, notDone, type StepCheck } from '#core/restore/steps.ts';
 import {
   decryptNodeFile,
   formatOtherKeyRemedy,
   listUnnamedFiles,
   type OwnNode,
-} from '../../../backup/chain/own-node.ts';
-import type { LoadedConfig } from '../../../shared/config.ts';
-import { openDecryption } from '../../../shared/decryption.ts';
-import { FileNotWritten } from '../../../shared/system/new-file.ts';
-import { UsageError } from '../../../shared/usage-error.ts';
+} from '#features/backup/chain/own-node.ts';
+import type { LoadedConfig } from '#features/shared/config.ts';
+import { openDecryption } from '#features/shared/decryption.ts';
+import { FileNotWritten } from '#features/shared/system/new-file.ts';
+import { UsageError } from '#features/shared/usage-error.ts';
+import { succeeds } from '#io/async/succeeds.ts';
+import { getWriteRemedy } from '#io/system/file-errors.ts';
+import { matchOwnerOfParent } from '#local/state/state-folder.ts';
+import { deriveNodeId } from '#protocols/ethereum/nodes/node-id.ts';
+import { CLIENT_COMMANDS } from '#protocols/ethereum/restore/client-commands.ts';
+import { type EthereumNode, listOwnFiles } from '#protocols/schema/chain-node.ts';
 import type { RunState } from '../../contracts/recovery.ts';
 import { writeSecretFile } from '../../shared/secret-files.ts';
 import type { Owner } from './container.ts';

@@ -1,8 +1,8 @@
 import { existsSync, readdirSync, statSync } from 'node:fs';
 import { join, relative } from 'node:path';
-import { tryOrUndefined } from '../../../../core/errors.ts';
-import type { Mount } from '../../../../protocols/ethereum/restore/docker-run.ts';
-import { findMountPoint, type Mounts } from '../../../../protocols/ethereum/restore/mounts.ts';
+import { tryOrUndefined } from '#core/errors.ts';
+import type { Mount } from '#protocols/ethereum/restore/docker-run.ts';
+import { findMountPoint, type Mounts } from '#protocols/ethereum/restore/mounts.ts';
 
 /** The node's own files and folders, in a form that Docker can mount for a client of Ledgerhold's. */
 export function listNodeMounts(mounts: Mounts, isWritable: boolean): Mount[] {

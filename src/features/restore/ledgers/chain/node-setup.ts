@@ -1,6 +1,6 @@
-import { tryRead } from '../../../../core/errors.ts';
-import { isProjectKnown } from '../../../../core/restore/compose-call.ts';
-import { isWithin } from '../../../../protocols/ethereum/restore/mounts.ts';
+import { tryRead } from '#core/errors.ts';
+import { isProjectKnown } from '#core/restore/compose-call.ts';
+import { isWithin } from '#protocols/ethereum/restore/mounts.ts';
 import type { RunState } from '../../contracts/recovery.ts';
 import { resolveDeployment } from '../../deployment/open.ts';
 import { compareImages } from './compare-images.ts';

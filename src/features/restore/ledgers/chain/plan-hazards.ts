@@ -1,20 +1,17 @@
 import { isDeepStrictEqual } from 'node:util';
-import { toPublicGenesis } from '../../../../core/chain/public-genesis.ts';
-import { MAX_JSON_FILE_BYTES } from '../../../../core/parsing/input-limits.ts';
-import { tryParseJson } from '../../../../core/parsing/json.ts';
-import { isOlderVersion } from '../../../../core/parsing/versions.ts';
-import { readTextFile } from '../../../../io/system/text-file.ts';
-import { toTesseraNodeName } from '../../../../protocols/ethereum/payloads.ts';
-import { CLIENT_COMMANDS } from '../../../../protocols/ethereum/restore/client-commands.ts';
-import type { ImportMethod } from '../../../../protocols/ethereum/restore/import-method.ts';
-import {
-  CONSENSUS_CLIENT_ADVICE,
-  describeConsensusClientGap,
-} from '../../../../protocols/ethereum/restore/proof-of-stake.ts';
-import { listStorageHazards } from '../../../../protocols/ethereum/restore/storage-hazards.ts';
-import { listDamagedGenesisVersions } from '../../../../vault/chain/cited-genesis.ts';
-import { readStoredGenesis } from '../../../../vault/chain/genesis.ts';
-import type { VaultContext } from '../../../shared/context.ts';
+import { toPublicGenesis } from '#core/chain/public-genesis.ts';
+import { MAX_JSON_FILE_BYTES } from '#core/parsing/input-limits.ts';
+import { tryParseJson } from '#core/parsing/json.ts';
+import { isOlderVersion } from '#core/parsing/versions.ts';
+import type { VaultContext } from '#features/shared/context.ts';
+import { readTextFile } from '#io/system/text-file.ts';
+import { toTesseraNodeName } from '#protocols/ethereum/payloads.ts';
+import { CLIENT_COMMANDS } from '#protocols/ethereum/restore/client-commands.ts';
+import type { ImportMethod } from '#protocols/ethereum/restore/import-method.ts';
+import { CONSENSUS_CLIENT_ADVICE, describeConsensusClientGap } from '#protocols/ethereum/restore/proof-of-stake.ts';
+import { listStorageHazards } from '#protocols/ethereum/restore/storage-hazards.ts';
+import { listDamagedGenesisVersions } from '#vault/chain/cited-genesis.ts';
+import { readStoredGenesis } from '#vault/chain/genesis.ts';
 import { type askClientIfInstalled, describeIncompatibility } from './compatible-client.ts';
 import { isParentMissing } from './datadir.ts';
 import type { ClientSettings } from './settings.ts';

@@ -1,10 +1,10 @@
-import { formatCount } from '../../../../core/text/format-count.ts';
+import { formatCount } from '#core/text/format-count.ts';
 import {
   detectTesseraLinkSetting,
   MAX_HASHES,
   type PrivateScanner,
-} from '../../../../protocols/ethereum/restore/private-state.ts';
-import { findNewestRuleChange } from '../../../../vault/chain/rule-changes.ts';
+} from '#protocols/ethereum/restore/private-state.ts';
+import { findNewestRuleChange } from '#vault/chain/rule-changes.ts';
 import type { RunStep } from '../../shared/drill-steps.ts';
 import { isTesseraMissingAllPayloads } from './check-payloads.ts';
 import { discardUnfinishedDatabase, readMark, updateMark } from './datadir.ts';

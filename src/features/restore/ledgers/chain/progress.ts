@@ -1,5 +1,5 @@
-import { formatBytes } from '../../../../core/text/format-bytes.ts';
-import { formatSeconds } from '../../../../core/time/format-seconds.ts';
+import { formatBytes } from '#core/text/format-bytes.ts';
+import { formatSeconds } from '#core/time/format-seconds.ts';
 
 const LINE_EVERY_MS = 10_000;
 

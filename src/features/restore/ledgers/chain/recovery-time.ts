@@ -1,20 +1,20 @@
-import type { EthereumNode } from '../../../../config/nodes.ts';
+import type { EthereumNode } from '#config/nodes.ts';
 import {
   describeRecoveryTime,
   estimateRecoveryTime,
   isRecoverySlow,
   type RecoveryTime,
-} from '../../../../core/chain/recovery-time.ts';
-import { explainStateUnfit, type StoredState } from '../../../../core/chain/stored-state.ts';
-import { LedgerholdError } from '../../../../core/errors.ts';
-import type { ChainRestorePlan } from '../../../../core/restore/chain-plan.ts';
-import type { Vault } from '../../../../core/vault.ts';
-import { describeDatabaseFormat } from '../../../../protocols/ethereum/restore/storage.ts';
-import { getCanonicalRecords, readHistory } from '../../../../vault/chain/history.ts';
-import type { ChainState } from '../../../../vault/chain/state.ts';
-import { resolveTrustedKeys } from '../../../../vault/logs/trust.ts';
-import { findNewestPassedDrill } from '../../../../vault/sets/drills.ts';
-import type { VaultContext } from '../../../shared/context.ts';
+} from '#core/chain/recovery-time.ts';
+import { explainStateUnfit, type StoredState } from '#core/chain/stored-state.ts';
+import { LedgerholdError } from '#core/errors.ts';
+import type { ChainRestorePlan } from '#core/restore/chain-plan.ts';
+import type { Vault } from '#core/vault.ts';
+import type { VaultContext } from '#features/shared/context.ts';
+import { describeDatabaseFormat } from '#protocols/ethereum/restore/storage.ts';
+import { getCanonicalRecords, readHistory } from '#vault/chain/history.ts';
+import type { ChainState } from '#vault/chain/state.ts';
+import { resolveTrustedKeys } from '#vault/logs/trust.ts';
+import { findNewestPassedDrill } from '#vault/sets/drills.ts';
 import { explainPassingOver, findStates } from './state-source.ts';
 
 /** Estimates from the highest stored state that `explainUnfit` accepts, or else from the last test that has passed. */

@@ -1,15 +1,15 @@
-import type { Command } from '../../../../core/restore/plan.ts';
-import { byHand, cannotTell, DONE, notDone } from '../../../../core/restore/steps.ts';
-import { CLIENT_COMMANDS } from '../../../../protocols/ethereum/restore/client-commands.ts';
+import type { Command } from '#core/restore/plan.ts';
+import { byHand, cannotTell, DONE, notDone } from '#core/restore/steps.ts';
+import { CLIENT_COMMANDS } from '#protocols/ethereum/restore/client-commands.ts';
 import {
   CHECKPOINT_BLOCKS,
   detectNonVotingValidatorSource,
   isQuorumWithoutConsensusEngine,
-} from '../../../../protocols/ethereum/restore/import-method.ts';
-import { selectImportOptions } from '../../../../protocols/ethereum/restore/import-options.ts';
-import { formatForNode, NODE_DATADIR } from '../../../../protocols/ethereum/restore/node-command.ts';
-import { detectProofOfStake } from '../../../../protocols/ethereum/restore/proof-of-stake.ts';
-import { formatShellLine } from '../../../../protocols/ethereum/restore/restore.ts';
+} from '#protocols/ethereum/restore/import-method.ts';
+import { selectImportOptions } from '#protocols/ethereum/restore/import-options.ts';
+import { formatForNode, NODE_DATADIR } from '#protocols/ethereum/restore/node-command.ts';
+import { detectProofOfStake } from '#protocols/ethereum/restore/proof-of-stake.ts';
+import { formatShellLine } from '#protocols/ethereum/restore/restore.ts';
 import type { Step } from '../../contracts/recovery.ts';
 import { commandsOrPerson } from '../../deployment/control.ts';
 import { formatCheckCommand, type Job, locateSavedBlocks } from './job.ts';

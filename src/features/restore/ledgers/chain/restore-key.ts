@@ -1,14 +1,15 @@
 import { Readable } from 'node:stream';
 import * as z from 'zod';
-import { NodeId, type StoredNodeFile } from '../../../../core/chain/identity.ts';
-import {
-  BINARY_MARK,
-  getSecretName,
-  isKeySecretRecord,
-  type SecretVersion,
-} from '../../../../core/chain/key-secrets.ts';
-import { findNodeKeys, type NodeKey } from '../../../../protocols/ethereum/nodes/node-key.ts';
-import { listFolderNames } from '../../../../vault/access/listing.ts';
+import { NodeId, type StoredNodeFile } from '#core/chain/identity.ts';
+import { BINARY_MARK, getSecretName, isKeySecretRecord, type SecretVersion } from '#core/chain/key-secrets.ts';
+import { decryptNodeFile } from '#features/backup/chain/own-node.ts';
+import type { VaultContext } from '#features/shared/context.ts';
+import { openDecryption } from '#features/shared/decryption.ts';
+import type { Json } from '#features/shared/json.ts';
+import { UsageError } from '#features/shared/usage-error.ts';
+import { findValidConfig } from '#features/shared/vaults.ts';
+import { findNodeKeys, type NodeKey } from '#protocols/ethereum/nodes/node-key.ts';
+import { listFolderNames } from '#vault/access/listing.ts';
 import {
   describeNewerDamage,
   type IdentityLog,
@@ -16,15 +17,9 @@ import {
   NODE_IDS,
   readIdentityLog,
   readIdentityRecords,
-} from '../../../../vault/chain/identity.ts';
-import { groupStoredKeys } from '../../../../vault/chain/key-secrets.ts';
-import { NotADocument } from '../../../../vault/logs/documents.ts';
-import { decryptNodeFile } from '../../../backup/chain/own-node.ts';
-import type { VaultContext } from '../../../shared/context.ts';
-import { openDecryption } from '../../../shared/decryption.ts';
-import type { Json } from '../../../shared/json.ts';
-import { UsageError } from '../../../shared/usage-error.ts';
-import { findValidConfig } from '../../../shared/vaults.ts';
+} from '#vault/chain/identity.ts';
+import { groupStoredKeys } from '#vault/chain/key-secrets.ts';
+import { NotADocument } from '#vault/logs/documents.ts';
 import { writeSecretFile } from '../../shared/secret-files.ts';
 
 export interface RestoreKeyRequest {
@@ -179,8 +174,7 @@ function chooseWriter(
   }
   if (toSecret !== undefined && to === undefined) {
     const region = findValidConfig(ctx)?.config.aws?.region;
-    return async (stored) =>
-      (await import('../../../../aws/secrets/key-secrets.ts')).createSecret(toSecret, stored, region);
+    return async (stored) => (await import('#aws/secrets/key-secrets.ts')).createSecret(toSecret, stored, region);
   }
 
   throw new UsageError('the key needs exactly one destination', 'Give either --to FILE or --to-secret NAME.');

@@ -1,5 +1,5 @@
 import { mkdir } from 'node:fs/promises';
-import { CHECK_HEAD_STEP } from '../../../../core/chain/recovery-time.ts';
+import { CHECK_HEAD_STEP } from '#core/chain/recovery-time.ts';
 import type { RunStep } from '../../shared/drill-steps.ts';
 import { type RestoredHead, verifyHeadWithClient } from './check-head.ts';
 import { withTemporaryNodeKey } from './datadir.ts';

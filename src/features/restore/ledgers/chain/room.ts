@@ -1,7 +1,7 @@
-import { explainStateUnfit } from '../../../../core/chain/stored-state.ts';
-import { formatBytes } from '../../../../core/text/format-bytes.ts';
-import { readFreeBytes } from '../../../../local/disk/disk.ts';
-import { describeDatabaseFormat } from '../../../../protocols/ethereum/restore/storage.ts';
+import { explainStateUnfit } from '#core/chain/stored-state.ts';
+import { formatBytes } from '#core/text/format-bytes.ts';
+import { readFreeBytes } from '#local/disk/disk.ts';
+import { describeDatabaseFormat } from '#protocols/ethereum/restore/storage.ts';
 import { readMark } from './datadir.ts';
 import type { ChainRestore } from './import-job.ts';
 import { hasStagedState } from './unpack-state.ts';

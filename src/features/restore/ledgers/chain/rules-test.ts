@@ -1,17 +1,17 @@
-import type { ChainManifest } from '../../../../core/chain/chain.ts';
+import type { ChainManifest } from '#core/chain/chain.ts';
 import {
   describeRuleChange,
   getTestedVersion,
   importsFromBlockZero,
   toTestedRulesStep,
-} from '../../../../core/chain/rule-change.ts';
-import { formatSeconds } from '../../../../core/time/format-seconds.ts';
-import type { Vault } from '../../../../core/vault.ts';
-import { readGenesisCheck } from '../../../../vault/chain/genesis-checks.ts';
-import { findNewestRuleChange } from '../../../../vault/chain/rule-changes.ts';
-import { resolveTrustedKeys } from '../../../../vault/logs/trust.ts';
-import { findNewestPassedDrill, readNewestDrillIfTrusted } from '../../../../vault/sets/drills.ts';
-import type { BaseContext } from '../../../shared/context.ts';
+} from '#core/chain/rule-change.ts';
+import { formatSeconds } from '#core/time/format-seconds.ts';
+import type { Vault } from '#core/vault.ts';
+import type { BaseContext } from '#features/shared/context.ts';
+import { readGenesisCheck } from '#vault/chain/genesis-checks.ts';
+import { findNewestRuleChange } from '#vault/chain/rule-changes.ts';
+import { resolveTrustedKeys } from '#vault/logs/trust.ts';
+import { findNewestPassedDrill, readNewestDrillIfTrusted } from '#vault/sets/drills.ts';
 import { type DrillStep, getOverallOutcome } from '../../shared/drill-steps.ts';
 import type { StateSource } from './state-source.ts';
 

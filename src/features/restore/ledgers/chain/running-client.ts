@@ -1,12 +1,12 @@
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { LedgerholdError } from '../../../../core/errors.ts';
-import { createGuardedHttp } from '../../../../io/http/http.ts';
-import { createJsonRpcClient, type RpcOutcome } from '../../../../io/http/json-rpc.ts';
-import type { ProgramEnd } from '../../../../io/process/program.ts';
-import { reserveFreePorts } from '../../../../io/process/supervised-program.ts';
-import { CLIENT_COMMANDS, type Isolation } from '../../../../protocols/ethereum/restore/client-commands.ts';
+import { LedgerholdError } from '#core/errors.ts';
+import { createGuardedHttp } from '#io/http/http.ts';
+import { createJsonRpcClient, type RpcOutcome } from '#io/http/json-rpc.ts';
+import type { ProgramEnd } from '#io/process/program.ts';
+import { reserveFreePorts } from '#io/process/supervised-program.ts';
+import { CLIENT_COMMANDS, type Isolation } from '#protocols/ethereum/restore/client-commands.ts';
 import { type ChainClient, isolatePlaces, startClient, summarizeErrorOutput } from './client.ts';
 import { hasOwnNetwork } from './container.ts';
 import { ClientFailed } from './errors.ts';

@@ -1,15 +1,15 @@
 import { posix } from 'node:path';
-import { type ComposeProject, formatCompose } from '../../../../core/restore/compose-call.ts';
-import { quoteShellArg } from '../../../../core/text/shell-quote.ts';
-import type { Client } from '../../../../protocols/ethereum/clients.ts';
-import { CLIENT_COMMANDS } from '../../../../protocols/ethereum/restore/client-commands.ts';
+import { type ComposeProject, formatCompose } from '#core/restore/compose-call.ts';
+import { quoteShellArg } from '#core/text/shell-quote.ts';
+import type { Client } from '#protocols/ethereum/clients.ts';
+import { CLIENT_COMMANDS } from '#protocols/ethereum/restore/client-commands.ts';
 import {
   type ClientProcess,
   decodeWords,
   findClientProcesses,
   LIST_PROCESSES_SCRIPT,
   parseProcessList,
-} from '../../../../protocols/ethereum/restore/client-process.ts';
+} from '#protocols/ethereum/restore/client-process.ts';
 import { type Answer, type Asker, askShell, DeploymentUnreadable, requireOutput } from '../../deployment/deployment.ts';
 import { parseVariables } from './image-defaults.ts';
 import { describeClient, type ServiceClient } from './service-client.ts';

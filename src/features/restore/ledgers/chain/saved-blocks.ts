@@ -1,18 +1,18 @@
 import { createReadStream } from 'node:fs';
 import { readdir, rename, rm, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import type { BlockRef } from '../../../../core/chain/chain.ts';
-import { getErrorCode, LedgerholdError } from '../../../../core/errors.ts';
-import type { SavedBlocks, Survivor } from '../../../../core/restore/chain-plan.ts';
-import { succeeds } from '../../../../io/async/succeeds.ts';
-import { FileUnreadable, getWriteRemedy } from '../../../../io/system/file-errors.ts';
-import { syncFolder, UNFINISHED_SUFFIX } from '../../../../io/system/replace-file.ts';
-import { createKeccak256 } from '../../../../protocols/ethereum/blocks/keccak.ts';
-import { ChainBroken } from '../../../../protocols/ethereum/errors.ts';
-import { type ExpectedRange, verifyBlockStream, verifyRangeFile } from '../../../../protocols/ethereum/export-range.ts';
-import type { LiveNode } from '../../../../protocols/ethereum/restore/live-node.ts';
-import type { BaseContext } from '../../../shared/context.ts';
-import { FileNotWritten } from '../../../shared/system/new-file.ts';
+import type { BlockRef } from '#core/chain/chain.ts';
+import { getErrorCode, LedgerholdError } from '#core/errors.ts';
+import type { SavedBlocks, Survivor } from '#core/restore/chain-plan.ts';
+import type { BaseContext } from '#features/shared/context.ts';
+import { FileNotWritten } from '#features/shared/system/new-file.ts';
+import { succeeds } from '#io/async/succeeds.ts';
+import { FileUnreadable, getWriteRemedy } from '#io/system/file-errors.ts';
+import { syncFolder, UNFINISHED_SUFFIX } from '#io/system/replace-file.ts';
+import { createKeccak256 } from '#protocols/ethereum/blocks/keccak.ts';
+import { ChainBroken } from '#protocols/ethereum/errors.ts';
+import { type ExpectedRange, verifyBlockStream, verifyRangeFile } from '#protocols/ethereum/export-range.ts';
+import type { LiveNode } from '#protocols/ethereum/restore/live-node.ts';
 import type { BlockHashSource } from './survivors.ts';
 
 export interface SaveOptions extends Pick<BaseContext, 'report'> {

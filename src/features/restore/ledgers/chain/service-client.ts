@@ -1,17 +1,17 @@
 import { readFileSync } from 'node:fs';
 import { posix } from 'node:path';
-import { tryOrUndefined } from '../../../../core/errors.ts';
-import type { Client } from '../../../../protocols/ethereum/clients.ts';
-import { CLIENT_COMMANDS } from '../../../../protocols/ethereum/restore/client-commands.ts';
+import { tryOrUndefined } from '#core/errors.ts';
+import type { Client } from '#protocols/ethereum/clients.ts';
+import { CLIENT_COMMANDS } from '#protocols/ethereum/restore/client-commands.ts';
 import {
   type ClientOptions,
   CONFIG_FILE_OPTION,
   findOptionValue,
   splitJavaOptions,
-} from '../../../../protocols/ethereum/restore/client-options.ts';
-import { parseConfigFile } from '../../../../protocols/ethereum/restore/config-entries.ts';
-import { type Mounts, toHostPath } from '../../../../protocols/ethereum/restore/mounts.ts';
-import { readOptionValues } from '../../../../protocols/ethereum/restore/referenced-files.ts';
+} from '#protocols/ethereum/restore/client-options.ts';
+import { parseConfigFile } from '#protocols/ethereum/restore/config-entries.ts';
+import { type Mounts, toHostPath } from '#protocols/ethereum/restore/mounts.ts';
+import { readOptionValues } from '#protocols/ethereum/restore/referenced-files.ts';
 import type { ComposeService } from './compose-service.ts';
 import type { ImageDefaults } from './image-defaults.ts';
 

@@ -1,9 +1,9 @@
 import { statSync } from 'node:fs';
 import { join, posix } from 'node:path';
-import { getErrorCode } from '../../../../core/errors.ts';
-import type { Client } from '../../../../protocols/ethereum/clients.ts';
-import { CLIENT_COMMANDS } from '../../../../protocols/ethereum/restore/client-commands.ts';
-import { KEY_OPTIONS, listReferencedFiles } from '../../../../protocols/ethereum/restore/referenced-files.ts';
+import { getErrorCode } from '#core/errors.ts';
+import type { Client } from '#protocols/ethereum/clients.ts';
+import { CLIENT_COMMANDS } from '#protocols/ethereum/restore/client-commands.ts';
+import { KEY_OPTIONS, listReferencedFiles } from '#protocols/ethereum/restore/referenced-files.ts';
 import { locateServicePath, type ServiceMounts } from './compose-service.ts';
 import type { ServiceClient } from './service-client.ts';
 

@@ -1,20 +1,20 @@
 import { existsSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import type { EthereumNode } from '../../../../config/nodes.ts';
-import { isChainNode } from '../../../../config/order.ts';
-import type { Config } from '../../../../config/schema.ts';
-import type { ChainRecord } from '../../../../core/chain/chain.ts';
-import type { ClientContainer } from '../../../../core/restore/client-container.ts';
-import { sha256 } from '../../../../io/crypto/digest.ts';
-import { CLIENTS, type Client } from '../../../../protocols/ethereum/clients.ts';
-import { CLIENT_COMMANDS } from '../../../../protocols/ethereum/restore/client-commands.ts';
-import { readStoredGenesis } from '../../../../vault/chain/genesis.ts';
-import type { LoadedConfig } from '../../../shared/config.ts';
-import type { VaultContext } from '../../../shared/context.ts';
-import { writeNewFile } from '../../../shared/system/new-file.ts';
-import { resolveProgramPath } from '../../../shared/system/paths.ts';
-import { UsageError } from '../../../shared/usage-error.ts';
+import type { EthereumNode } from '#config/nodes.ts';
+import { isChainNode } from '#config/order.ts';
+import type { Config } from '#config/schema.ts';
+import type { ChainRecord } from '#core/chain/chain.ts';
+import type { ClientContainer } from '#core/restore/client-container.ts';
+import type { LoadedConfig } from '#features/shared/config.ts';
+import type { VaultContext } from '#features/shared/context.ts';
+import { writeNewFile } from '#features/shared/system/new-file.ts';
+import { resolveProgramPath } from '#features/shared/system/paths.ts';
+import { UsageError } from '#features/shared/usage-error.ts';
+import { sha256 } from '#io/crypto/digest.ts';
+import { CLIENTS, type Client } from '#protocols/ethereum/clients.ts';
+import { CLIENT_COMMANDS } from '#protocols/ethereum/restore/client-commands.ts';
+import { readStoredGenesis } from '#vault/chain/genesis.ts';
 import { resolveContainer } from './container.ts';
 
 /** Options for a client. Each replaces the value of the config. */

@@ -1,5 +1,5 @@
-import { UNPACK_STEP } from '../../../../core/chain/recovery-time.ts';
-import { describeDatabaseFormat } from '../../../../protocols/ethereum/restore/storage.ts';
+import { UNPACK_STEP } from '#core/chain/recovery-time.ts';
+import { describeDatabaseFormat } from '#protocols/ethereum/restore/storage.ts';
 import type { RunStep } from '../../shared/drill-steps.ts';
 import { openBlockFile } from './block-file.ts';
 import { readHeadWithClient } from './check-head.ts';

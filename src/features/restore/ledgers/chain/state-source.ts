@@ -1,14 +1,14 @@
-import type { BlockFile } from '../../../../core/chain/chain.ts';
-import { explainStateUnfit, type StateNeeds, type StoredState } from '../../../../core/chain/stored-state.ts';
-import { LedgerholdError } from '../../../../core/errors.ts';
-import type { Decryption } from '../../../../core/ports.ts';
-import type { Vault } from '../../../../core/vault.ts';
-import { findColdKeys, toColdError } from '../../../../vault/access/cold.ts';
-import { findStoredBlockHash } from '../../../../vault/chain/replaced-blocks.ts';
-import { listTrustedStates } from '../../../../vault/chain/stored-states.ts';
-import type { VaultContext } from '../../../shared/context.ts';
-import { readConfigPublicKeys } from '../../../shared/signing-keys.ts';
-import { openVault } from '../../../shared/vaults.ts';
+import type { BlockFile } from '#core/chain/chain.ts';
+import { explainStateUnfit, type StateNeeds, type StoredState } from '#core/chain/stored-state.ts';
+import { LedgerholdError } from '#core/errors.ts';
+import type { Decryption } from '#core/ports.ts';
+import type { Vault } from '#core/vault.ts';
+import type { VaultContext } from '#features/shared/context.ts';
+import { readConfigPublicKeys } from '#features/shared/signing-keys.ts';
+import { openVault } from '#features/shared/vaults.ts';
+import { findColdKeys, toColdError } from '#vault/access/cold.ts';
+import { findStoredBlockHash } from '#vault/chain/replaced-blocks.ts';
+import { listTrustedStates } from '#vault/chain/stored-states.ts';
 import { findChainNode } from './settings.ts';
 
 export interface FoundState {

@@ -1,14 +1,14 @@
 import { dirname, join } from 'node:path';
-import { CHAIN_HAZARDS, type ChainRestorePlan } from '../../../../core/restore/chain-plan.ts';
-import type { Command } from '../../../../core/restore/plan.ts';
-import { byHand, DONE } from '../../../../core/restore/steps.ts';
-import { CLIENT_COMMANDS, omitStandardHazards } from '../../../../protocols/ethereum/restore/client-commands.ts';
+import { CHAIN_HAZARDS, type ChainRestorePlan } from '#core/restore/chain-plan.ts';
+import type { Command } from '#core/restore/plan.ts';
+import { byHand, DONE } from '#core/restore/steps.ts';
+import { UsageError } from '#features/shared/usage-error.ts';
+import { CLIENT_COMMANDS, omitStandardHazards } from '#protocols/ethereum/restore/client-commands.ts';
 import {
   CONSENSUS_CLIENT_FILES,
   detectProofOfStake,
   type NetworkClient,
-} from '../../../../protocols/ethereum/restore/proof-of-stake.ts';
-import { UsageError } from '../../../shared/usage-error.ts';
+} from '#protocols/ethereum/restore/proof-of-stake.ts';
 import type { Recovery, Run, Step, StepSource } from '../../contracts/recovery.ts';
 import { commandsOrPerson } from '../../deployment/control.ts';
 import { checkNodeDown, listChainConditions } from './conditions.ts';

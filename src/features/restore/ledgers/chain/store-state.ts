@@ -1,29 +1,29 @@
-import type { ChainManifest } from '../../../../core/chain/chain.ts';
-import { CHECK_HEAD_STEP, sumImportSteps, UNPACK_STEP } from '../../../../core/chain/recovery-time.ts';
+import type { ChainManifest } from '#core/chain/chain.ts';
+import { CHECK_HEAD_STEP, sumImportSteps, UNPACK_STEP } from '#core/chain/recovery-time.ts';
 import {
   DEFAULT_IMPORT_BUDGET_SECONDS,
   isStateEncrypted,
   STATES_KEPT,
   type StoredState,
-} from '../../../../core/chain/stored-state.ts';
-import { LedgerholdError } from '../../../../core/errors.ts';
-import { toInstant } from '../../../../core/names.ts';
-import type { Clock, Encryption, Signer } from '../../../../core/ports.ts';
-import type { Artifact } from '../../../../core/sets/receipts.ts';
-import { formatBytes } from '../../../../core/text/format-bytes.ts';
-import { isSameVault, type Vault, type VaultJanitor } from '../../../../core/vault.ts';
-import { streamFolderAsTar } from '../../../../io/compression/pack.ts';
-import { sha256 } from '../../../../io/crypto/digest.ts';
-import { noEncryption } from '../../../../io/crypto/no-encryption.ts';
-import { parseClientVersion } from '../../../../protocols/ethereum/clients.ts';
-import { CLIENT_COMMANDS } from '../../../../protocols/ethereum/restore/client-commands.ts';
-import { describeDatabaseFormat } from '../../../../protocols/ethereum/restore/storage.ts';
-import { createStateStem, listStates, removeStates } from '../../../../vault/chain/stored-states.ts';
-import { putSigned } from '../../../../vault/logs/documents.ts';
-import { storeSignerPublicKey } from '../../../../vault/logs/trust.ts';
-import { storeArtifact } from '../../../../vault/transfer/artifact.ts';
-import { UsageError } from '../../../shared/usage-error.ts';
-import { readGenesisJson } from '../../../verify/genesis.ts';
+} from '#core/chain/stored-state.ts';
+import { LedgerholdError } from '#core/errors.ts';
+import { toInstant } from '#core/names.ts';
+import type { Clock, Encryption, Signer } from '#core/ports.ts';
+import type { Artifact } from '#core/sets/receipts.ts';
+import { formatBytes } from '#core/text/format-bytes.ts';
+import { isSameVault, type Vault, type VaultJanitor } from '#core/vault.ts';
+import { UsageError } from '#features/shared/usage-error.ts';
+import { readGenesisJson } from '#features/verify/genesis.ts';
+import { streamFolderAsTar } from '#io/compression/pack.ts';
+import { sha256 } from '#io/crypto/digest.ts';
+import { noEncryption } from '#io/crypto/no-encryption.ts';
+import { parseClientVersion } from '#protocols/ethereum/clients.ts';
+import { CLIENT_COMMANDS } from '#protocols/ethereum/restore/client-commands.ts';
+import { describeDatabaseFormat } from '#protocols/ethereum/restore/storage.ts';
+import { createStateStem, listStates, removeStates } from '#vault/chain/stored-states.ts';
+import { putSigned } from '#vault/logs/documents.ts';
+import { storeSignerPublicKey } from '#vault/logs/trust.ts';
+import { storeArtifact } from '#vault/transfer/artifact.ts';
 import type { DrillStep } from '../../shared/drill-steps.ts';
 import type { RestoredHead } from './check-head.ts';
 import { mayHoldPrivateState } from './check-payloads.ts';

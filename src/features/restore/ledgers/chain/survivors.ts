@@ -1,10 +1,10 @@
-import { type BlockFile, getEndBlock } from '../../../../core/chain/chain.ts';
-import { LedgerholdError, tryRead } from '../../../../core/errors.ts';
-import type { Survivor } from '../../../../core/restore/chain-plan.ts';
-import type { Vault } from '../../../../core/vault.ts';
-import { mapConcurrent } from '../../../../io/async/map-concurrent.ts';
-import type { LiveNode } from '../../../../protocols/ethereum/restore/live-node.ts';
-import { findStoredBlockHash } from '../../../../vault/chain/replaced-blocks.ts';
+import { type BlockFile, getEndBlock } from '#core/chain/chain.ts';
+import { LedgerholdError, tryRead } from '#core/errors.ts';
+import type { Survivor } from '#core/restore/chain-plan.ts';
+import type { Vault } from '#core/vault.ts';
+import { mapConcurrent } from '#io/async/map-concurrent.ts';
+import type { LiveNode } from '#protocols/ethereum/restore/live-node.ts';
+import { findStoredBlockHash } from '#vault/chain/replaced-blocks.ts';
 
 /** The part of a node or a history that a comparison needs. */
 export type BlockHashSource = Pick<LiveNode, 'readHead' | 'readHash'>;

@@ -1,17 +1,13 @@
 import { existsSync } from 'node:fs';
 import { mkdir, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { OPTIONS_STEP } from '../../../../core/chain/recovery-time.ts';
-import { getErrorCode, getErrorMessage } from '../../../../core/errors.ts';
-import type { ClientContainer } from '../../../../core/restore/client-container.ts';
-import type { Client } from '../../../../protocols/ethereum/clients.ts';
-import {
-  type ClientOptions,
-  CONFIG_FILE_OPTION,
-  findOptionValue,
-} from '../../../../protocols/ethereum/restore/client-options.ts';
-import { toHostPath } from '../../../../protocols/ethereum/restore/mounts.ts';
-import { selectTestedOptions, type TestedOptions } from '../../../../protocols/ethereum/restore/test-options.ts';
+import { OPTIONS_STEP } from '#core/chain/recovery-time.ts';
+import { getErrorCode, getErrorMessage } from '#core/errors.ts';
+import type { ClientContainer } from '#core/restore/client-container.ts';
+import type { Client } from '#protocols/ethereum/clients.ts';
+import { type ClientOptions, CONFIG_FILE_OPTION, findOptionValue } from '#protocols/ethereum/restore/client-options.ts';
+import { toHostPath } from '#protocols/ethereum/restore/mounts.ts';
+import { selectTestedOptions, type TestedOptions } from '#protocols/ethereum/restore/test-options.ts';
 import type { RunStep } from '../../shared/drill-steps.ts';
 import type { ChainClient } from './client.ts';
 import { getMounts, resolveContainer } from './container.ts';

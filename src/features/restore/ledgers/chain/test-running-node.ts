@@ -1,4 +1,4 @@
-import type { BaseContext } from '../../../shared/context.ts';
+import type { BaseContext } from '#features/shared/context.ts';
 import type { TestOptions } from '../../loop/run-list.ts';
 import type { RunStep } from '../../shared/drill-steps.ts';
 import { compareWithRunningNode } from './compare-node.ts';

@@ -1,9 +1,9 @@
 import { existsSync } from 'node:fs';
 import { join, relative, resolve } from 'node:path';
-import type { Client } from '../../../../protocols/ethereum/clients.ts';
-import { CLIENT_COMMANDS, type ClientPaths } from '../../../../protocols/ethereum/restore/client-commands.ts';
-import { isWithin, toHostPath } from '../../../../protocols/ethereum/restore/mounts.ts';
-import { KEY_OPTIONS, listReferencedFiles } from '../../../../protocols/ethereum/restore/referenced-files.ts';
+import type { Client } from '#protocols/ethereum/clients.ts';
+import { CLIENT_COMMANDS, type ClientPaths } from '#protocols/ethereum/restore/client-commands.ts';
+import { isWithin, toHostPath } from '#protocols/ethereum/restore/mounts.ts';
+import { KEY_OPTIONS, listReferencedFiles } from '#protocols/ethereum/restore/referenced-files.ts';
 import { getMounts } from './container.ts';
 
 export interface NodeSetup {

@@ -1,5 +1,5 @@
 import * as z from 'zod';
-import { DONE, notDone, type StepCheck } from '../../../../core/restore/steps.ts';
+import { DONE, notDone, type StepCheck } from '#core/restore/steps.ts';
 import type { RunState, Step } from '../../contracts/recovery.ts';
 import { type LightningTarget, openRpc } from './target.ts';
 

@@ -1,11 +1,11 @@
 import * as z from 'zod';
-import { REQUIRED_OPTION } from '../../../../core/replication/lightning-option.ts';
-import { CLOSING_ASKED, WALLET_FIRST_BLOCK } from '../../../../core/restore/notes/ledgers.ts';
-import { byHand, cannotTell, DONE, guardSteps, notDone } from '../../../../core/restore/steps.ts';
-import { getDatabasePath } from '../../../../protocols/lightning/lightningd-config.ts';
-import { readOptions } from '../../../../protocols/lightning/options.ts';
-import { isNodeRunning } from '../../../lightning/node-running.ts';
-import { findProcessUsing } from '../../../lightning/start/local-database.ts';
+import { REQUIRED_OPTION } from '#core/replication/lightning-option.ts';
+import { CLOSING_ASKED, WALLET_FIRST_BLOCK } from '#core/restore/notes/ledgers.ts';
+import { byHand, cannotTell, DONE, guardSteps, notDone } from '#core/restore/steps.ts';
+import { isNodeRunning } from '#features/lightning/node-running.ts';
+import { findProcessUsing } from '#features/lightning/start/local-database.ts';
+import { getDatabasePath } from '#protocols/lightning/lightningd-config.ts';
+import { readOptions } from '#protocols/lightning/options.ts';
 import type { RunCondition, RunState, Step } from '../../contracts/recovery.ts';
 import { buildSyncStep } from './bitcoind.ts';
 import { hasPluginLine, LOST_AGAIN_REMEDY, requireAlive, requireDown, requireFiles } from './conditions.ts';

@@ -1,13 +1,12 @@
 import { copyFile, mkdir, open, rename } from 'node:fs/promises';
 import { dirname } from 'node:path';
-import { getErrorMessage } from '../../../../core/errors.ts';
-import { byHand, cannotTell, DONE, notDone, type StepCheck } from '../../../../core/restore/steps.ts';
-import { findNewestManifest } from '../../../../vault/sets/newest.ts';
-import { isNodeRunning } from '../../../lightning/node-running.ts';
-import { hasHotJournal } from '../../../lightning/read-database.ts';
-import { copyCommittedState, findProcessUsing, SIDE_FILE_SUFFIXES } from '../../../lightning/start/local-database.ts';
-import type { SqliteWallet } from '../../../lightning/wallet/address.ts';
-import { readPostgresState, readSqliteState } from '../../../lightning/wallet/read.ts';
+import { getErrorMessage } from '#core/errors.ts';
+import { byHand, cannotTell, DONE, notDone, type StepCheck } from '#core/restore/steps.ts';
+import { isNodeRunning } from '#features/lightning/node-running.ts';
+import { hasHotJournal } from '#features/lightning/read-database.ts';
+import { copyCommittedState, findProcessUsing, SIDE_FILE_SUFFIXES } from '#features/lightning/start/local-database.ts';
+import type { SqliteWallet } from '#features/lightning/wallet/address.ts';
+import { readPostgresState, readSqliteState } from '#features/lightning/wallet/read.ts';
 import {
   explainUnfitWallet,
   findOlderChannel,
@@ -15,8 +14,9 @@ import {
   type WalletState,
   WITNESS_NOTE,
   type Witness,
-} from '../../../lightning/wallet/witness.ts';
-import { FileNotWritten } from '../../../shared/system/new-file.ts';
+} from '#features/lightning/wallet/witness.ts';
+import { FileNotWritten } from '#features/shared/system/new-file.ts';
+import { findNewestManifest } from '#vault/sets/newest.ts';
 import type { Run, RunCondition, RunState, Step } from '../../contracts/recovery.ts';
 import { setAside, withFolderOwner } from '../../steps/wallet.ts';
 import { requireDown } from './conditions.ts';

@@ -2,8 +2,8 @@ import { existsSync } from 'node:fs';
 import { readFile, rename, rm } from 'node:fs/promises';
 import { basename, join, resolve } from 'node:path';
 import { buffer } from 'node:stream/consumers';
-import { defineError, getErrorMessage, LedgerholdError } from '../../../../core/errors.ts';
-import { REQUIRED_OPTION } from '../../../../core/replication/lightning-option.ts';
+import { defineError, getErrorMessage, LedgerholdError } from '#core/errors.ts';
+import { REQUIRED_OPTION } from '#core/replication/lightning-option.ts';
 import {
   CLOSING_ASKED,
   FILES_FOR_CLOSING,
@@ -11,34 +11,34 @@ import {
   REPLICA_LEASE,
   SPOOLS_FOLDER,
   WALLET_FIRST_BLOCK,
-} from '../../../../core/restore/notes/ledgers.ts';
-import { byHand, cannotTell, DONE, notDone, type StepCheck } from '../../../../core/restore/steps.ts';
-import { type LedgerCopy, parseCopyNotes } from '../../../../core/sets/ledger-copies.ts';
-import { quoteShellArg } from '../../../../core/text/shell-quote.ts';
-import { getDatabasePath, getLastOptionValue } from '../../../../protocols/lightning/lightningd-config.ts';
-import { PLUGIN_FILE } from '../../../../protocols/lightning/options.ts';
-import { deriveNodeId } from '../../../../protocols/lightning/secret.ts';
-import { CERTIFICATES } from '../../../../protocols/lightning/settings.ts';
-import { type NodeFiles, readNodeFiles } from '../../../../protocols/shared/node-files.ts';
-import { findNewestManifest } from '../../../../vault/sets/newest.ts';
-import { tryReadDatabaseVars } from '../../../lightning/database-vars.ts';
-import { TargetAway, WriteRefused } from '../../../lightning/errors.ts';
-import { generatePrivateKey } from '../../../lightning/identity.ts';
-import { SETTINGS_FILE, writeSettings } from '../../../lightning/plugin/settings.ts';
-import { readWithoutLock } from '../../../lightning/read-database.ts';
-import { SIDE_FILE_SUFFIXES } from '../../../lightning/start/local-database.ts';
+} from '#core/restore/notes/ledgers.ts';
+import { byHand, cannotTell, DONE, notDone, type StepCheck } from '#core/restore/steps.ts';
+import { type LedgerCopy, parseCopyNotes } from '#core/sets/ledger-copies.ts';
+import { quoteShellArg } from '#core/text/shell-quote.ts';
+import { tryReadDatabaseVars } from '#features/lightning/database-vars.ts';
+import { TargetAway, WriteRefused } from '#features/lightning/errors.ts';
+import { generatePrivateKey } from '#features/lightning/identity.ts';
+import { SETTINGS_FILE, writeSettings } from '#features/lightning/plugin/settings.ts';
+import { readWithoutLock } from '#features/lightning/read-database.ts';
+import { SIDE_FILE_SUFFIXES } from '#features/lightning/start/local-database.ts';
 import {
   addPluginLines,
   assertStartIsGuarded,
   commentOutOptions,
   removePluginLines,
-} from '../../../lightning/use-cases/install.ts';
-import { listFolderArgs, loadConfiguredNode } from '../../../lightning/use-cases/local-node.ts';
-import { restoreDatabase } from '../../../lightning/use-cases/restore.ts';
-import { parseWallet } from '../../../lightning/wallet/address.ts';
-import { readPostgresState } from '../../../lightning/wallet/read.ts';
-import { withRecording } from '../../../shared/evidence/recording.ts';
-import { FileExists } from '../../../shared/system/new-file.ts';
+} from '#features/lightning/use-cases/install.ts';
+import { listFolderArgs, loadConfiguredNode } from '#features/lightning/use-cases/local-node.ts';
+import { restoreDatabase } from '#features/lightning/use-cases/restore.ts';
+import { parseWallet } from '#features/lightning/wallet/address.ts';
+import { readPostgresState } from '#features/lightning/wallet/read.ts';
+import { withRecording } from '#features/shared/evidence/recording.ts';
+import { FileExists } from '#features/shared/system/new-file.ts';
+import { getDatabasePath, getLastOptionValue } from '#protocols/lightning/lightningd-config.ts';
+import { PLUGIN_FILE } from '#protocols/lightning/options.ts';
+import { deriveNodeId } from '#protocols/lightning/secret.ts';
+import { CERTIFICATES } from '#protocols/lightning/settings.ts';
+import { type NodeFiles, readNodeFiles } from '#protocols/shared/node-files.ts';
+import { findNewestManifest } from '#vault/sets/newest.ts';
 import type { Run, RunState } from '../../contracts/recovery.ts';
 import { assertMaySetAside } from '../../shared/fresh-identity.ts';
 import { openPart, readPart, setAside, writeMissingFiles } from '../../steps/wallet.ts';

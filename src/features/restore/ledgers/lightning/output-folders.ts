@@ -1,9 +1,9 @@
 import { chown, mkdir, stat } from 'node:fs/promises';
 import { dirname, isAbsolute, resolve } from 'node:path';
-import { getErrorMessage } from '../../../../core/errors.ts';
-import { listHostPaths } from '../../../../protocols/lightning/socket.ts';
-import { loadLightningdConfig } from '../../../lightning/use-cases/local-node.ts';
-import type { BaseContext } from '../../../shared/context.ts';
+import { getErrorMessage } from '#core/errors.ts';
+import { loadLightningdConfig } from '#features/lightning/use-cases/local-node.ts';
+import type { BaseContext } from '#features/shared/context.ts';
+import { listHostPaths } from '#protocols/lightning/socket.ts';
 
 /** lightningd creates these files, but exits if their folders are missing. */
 const OUTPUT_OPTIONS = ['rpc-file', 'log-file', 'pid-file'];

@@ -1,16 +1,12 @@
 import { statSync } from 'node:fs';
-import { tryParseJson } from '../../../../core/parsing/json.ts';
-import { LIGHTNINGD_ARGS } from '../../../../core/restore/notes/ledgers.ts';
-import {
-  getDatabasePath,
-  getLastOptionValue,
-  type LightningdConfig,
-} from '../../../../protocols/lightning/lightningd-config.ts';
-import { createLightningRpc, type LightningRpc } from '../../../../protocols/lightning/rpc.ts';
-import { StoredSettings } from '../../../../protocols/lightning/settings.ts';
-import { listFolderArgs, loadConfiguredNode, loadLightningdConfig } from '../../../lightning/use-cases/local-node.ts';
-import { readStatusOnce } from '../../../lightning/use-cases/replica-copy.ts';
-import { isPostgresWallet, parseWallet, type Wallet } from '../../../lightning/wallet/address.ts';
+import { tryParseJson } from '#core/parsing/json.ts';
+import { LIGHTNINGD_ARGS } from '#core/restore/notes/ledgers.ts';
+import { listFolderArgs, loadConfiguredNode, loadLightningdConfig } from '#features/lightning/use-cases/local-node.ts';
+import { readStatusOnce } from '#features/lightning/use-cases/replica-copy.ts';
+import { isPostgresWallet, parseWallet, type Wallet } from '#features/lightning/wallet/address.ts';
+import { getDatabasePath, getLastOptionValue, type LightningdConfig } from '#protocols/lightning/lightningd-config.ts';
+import { createLightningRpc, type LightningRpc } from '#protocols/lightning/rpc.ts';
+import { StoredSettings } from '#protocols/lightning/settings.ts';
 import type { PlannedSet, RunState } from '../../contracts/recovery.ts';
 import { hasPart, readPart } from '../../steps/wallet.ts';
 

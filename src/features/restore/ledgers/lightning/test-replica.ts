@@ -1,7 +1,7 @@
-import type { Manifest } from '../../../../core/sets/manifest.ts';
-import { TargetAway } from '../../../lightning/errors.ts';
-import { readSettingsIfPresent } from '../../../lightning/plugin/settings.ts';
-import { testReplica } from '../../../lightning/use-cases/replica-copy.ts';
+import type { Manifest } from '#core/sets/manifest.ts';
+import { TargetAway } from '#features/lightning/errors.ts';
+import { readSettingsIfPresent } from '#features/lightning/plugin/settings.ts';
+import { testReplica } from '#features/lightning/use-cases/replica-copy.ts';
 import type { RunState, Step } from '../../contracts/recovery.ts';
 import type { DrillStep } from '../../shared/drill-steps.ts';
 import { hasEncryptedArtifact } from '../../shared/open-artifact.ts';

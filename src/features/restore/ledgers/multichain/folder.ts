@@ -2,14 +2,14 @@ import { randomUUID } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { chmod, readdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { SecretMissing } from '../../../../config/secrets.ts';
-import { ignoreError } from '../../../../core/errors.ts';
-import { NEW_WALLET } from '../../../../core/restore/notes/ledgers.ts';
-import { byHand, cannotTell, DONE, notDone, type StepCheck } from '../../../../core/restore/steps.ts';
-import { isListening } from '../../../../io/http/is-listening.ts';
-import { rewriteFile } from '../../../../io/system/replace-file.ts';
-import { ignoreMissing } from '../../../../local/disk/disk-errors.ts';
-import type { NodePorts } from '../../../../protocols/contracts/fetched.ts';
+import { SecretMissing } from '#config/secrets.ts';
+import { ignoreError } from '#core/errors.ts';
+import { NEW_WALLET } from '#core/restore/notes/ledgers.ts';
+import { byHand, cannotTell, DONE, notDone, type StepCheck } from '#core/restore/steps.ts';
+import { isListening } from '#io/http/is-listening.ts';
+import { rewriteFile } from '#io/system/replace-file.ts';
+import { ignoreMissing } from '#local/disk/disk-errors.ts';
+import type { NodePorts } from '#protocols/contracts/fetched.ts';
 import {
   addFirstStartOptions,
   CONF_FILES,
@@ -18,10 +18,10 @@ import {
   readOption,
   readRpcUser,
   removeFirstStartOptions,
-} from '../../../../protocols/multichain/conf.ts';
-import type { KeysDocument } from '../../../../protocols/multichain/document.ts';
-import type { MultiChainNode } from '../../../../protocols/multichain/schema.ts';
-import { type NodeFiles, readNodeFiles } from '../../../../protocols/shared/node-files.ts';
+} from '#protocols/multichain/conf.ts';
+import type { KeysDocument } from '#protocols/multichain/document.ts';
+import type { MultiChainNode } from '#protocols/multichain/schema.ts';
+import { type NodeFiles, readNodeFiles } from '#protocols/shared/node-files.ts';
 import type { PlannedSet, RunState, Step } from '../../contracts/recovery.ts';
 import { unpackSecretFolder } from '../../shared/secret-files.ts';
 import { hasPart, openPart, setAside, writeMissingFiles } from '../../steps/wallet.ts';

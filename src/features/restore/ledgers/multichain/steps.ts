@@ -1,10 +1,10 @@
 import { existsSync } from 'node:fs';
 import { dirname } from 'node:path';
-import { MINING_RESUMED_AT, MINING_RESUMED_HEIGHT, NEW_WALLET } from '../../../../core/restore/notes/ledgers.ts';
-import { byHand, DONE, notDone } from '../../../../core/restore/steps.ts';
-import { quoteShellArg } from '../../../../core/text/shell-quote.ts';
-import { readTip } from '../../../../protocols/multichain/chain.ts';
-import { getDataFolder, type MultiChainNode } from '../../../../protocols/multichain/schema.ts';
+import { MINING_RESUMED_AT, MINING_RESUMED_HEIGHT, NEW_WALLET } from '#core/restore/notes/ledgers.ts';
+import { byHand, DONE, notDone } from '#core/restore/steps.ts';
+import { quoteShellArg } from '#core/text/shell-quote.ts';
+import { readTip } from '#protocols/multichain/chain.ts';
+import { getDataFolder, type MultiChainNode } from '#protocols/multichain/schema.ts';
 import type { PlannedSet, Run, Step } from '../../contracts/recovery.ts';
 import { commandsOrPerson, defineStopStep } from '../../deployment/control.ts';
 import type { RecoveredNode } from '../../deployment/node.ts';

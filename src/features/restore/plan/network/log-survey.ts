@@ -1,9 +1,9 @@
-import { CLOCK_STEP_HAZARDS } from '../../../../core/restore/clock-step.ts';
-import { addTransitiveReaders, listAffectedPartsReadersFirst } from '../../../../core/restore/network-plan.ts';
-import { addPointInTimeStates, expandLostComponents } from '../../../../core/restore/points.ts';
-import { getProtocol } from '../../../../protocols/registry.ts';
-import type { Context } from '../../../shared/context.ts';
-import { UsageError, warnOfIgnoredOptions } from '../../../shared/usage-error.ts';
+import { CLOCK_STEP_HAZARDS } from '#core/restore/clock-step.ts';
+import { addTransitiveReaders, listAffectedPartsReadersFirst } from '#core/restore/network-plan.ts';
+import { addPointInTimeStates, expandLostComponents } from '#core/restore/points.ts';
+import type { Context } from '#features/shared/context.ts';
+import { UsageError, warnOfIgnoredOptions } from '#features/shared/usage-error.ts';
+import { getProtocol } from '#protocols/registry.ts';
 import { assertSupportedRequest, type RestorePlanRequest } from '../../contracts/request.ts';
 import { mapPartIdsToWalArchiveServers, type Points, resolveRestorePoints } from '../../kinds/points.ts';
 import {

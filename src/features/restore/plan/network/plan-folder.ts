@@ -1,23 +1,23 @@
 import { lstat, mkdir, rm } from 'node:fs/promises';
 import { basename, join } from 'node:path';
-import { getErrorCode } from '../../../../core/errors.ts';
-import { goesBack, NetworkPlan } from '../../../../core/restore/network-plan.ts';
-import type { Notice } from '../../../../core/restore/notices.ts';
-import { type Loss, listMessages, omitRepeats, toLosses } from '../../../../core/restore/plan-notices.ts';
-import { findEarliestRestorePoint } from '../../../../core/restore/points.ts';
+import { getErrorCode } from '#core/errors.ts';
+import { goesBack, NetworkPlan } from '#core/restore/network-plan.ts';
+import type { Notice } from '#core/restore/notices.ts';
+import { type Loss, listMessages, omitRepeats, toLosses } from '#core/restore/plan-notices.ts';
+import { findEarliestRestorePoint } from '#core/restore/points.ts';
 import {
   buildRestoreStepsForAllServers,
   describeServerDataLoss,
   type LoggedServer,
-} from '../../../../core/restore/server-steps.ts';
-import { type ListedStep, listDirections, toListedStep } from '../../../../core/restore/steps.ts';
-import { quoteShellPath } from '../../../../core/text/shell-quote.ts';
-import type { Vault } from '../../../../core/vault.ts';
-import { mapConcurrent } from '../../../../io/async/map-concurrent.ts';
-import { getWriteRemedy } from '../../../../io/system/file-errors.ts';
-import type { CommandOptions, Context } from '../../../shared/context.ts';
-import { writeNewFile } from '../../../shared/system/new-file.ts';
-import { UsageError } from '../../../shared/usage-error.ts';
+} from '#core/restore/server-steps.ts';
+import { type ListedStep, listDirections, toListedStep } from '#core/restore/steps.ts';
+import { quoteShellPath } from '#core/text/shell-quote.ts';
+import type { Vault } from '#core/vault.ts';
+import type { CommandOptions, Context } from '#features/shared/context.ts';
+import { writeNewFile } from '#features/shared/system/new-file.ts';
+import { UsageError } from '#features/shared/usage-error.ts';
+import { mapConcurrent } from '#io/async/map-concurrent.ts';
+import { getWriteRemedy } from '#io/system/file-errors.ts';
 import { listPostRollbackWaits } from '../../failover/follow-ups.ts';
 import { mergePreflightItems } from '../../shared/foreseen.ts';
 import { toDatabasePlan, writePlan } from '../../shared/plan-file.ts';

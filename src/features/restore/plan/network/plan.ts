@@ -1,8 +1,8 @@
 import { join } from 'node:path';
-import { withReadCache } from '../../../../vault/verify/read-cache.ts';
-import type { CommandOptions, Context } from '../../../shared/context.ts';
-import { parseRequestTime } from '../../../shared/requests/request-time.ts';
-import { refuseOptions } from '../../../shared/usage-error.ts';
+import type { CommandOptions, Context } from '#features/shared/context.ts';
+import { parseRequestTime } from '#features/shared/requests/request-time.ts';
+import { refuseOptions } from '#features/shared/usage-error.ts';
+import { withReadCache } from '#vault/verify/read-cache.ts';
 import { assertSupportedRequest, type RestorePlanRequest } from '../../contracts/request.ts';
 import { resolveSurveyOptions } from '../../survey/choose-set.ts';
 import { readOutsideMembers } from '../../survey/members.ts';

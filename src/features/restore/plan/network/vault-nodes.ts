@@ -1,31 +1,27 @@
-import { LedgerholdError } from '../../../../core/errors.ts';
-import type { ComponentName } from '../../../../core/names.ts';
-import type { Part } from '../../../../core/restore/fit.ts';
+import { LedgerholdError } from '#core/errors.ts';
+import type { ComponentName } from '#core/names.ts';
+import type { Part } from '#core/restore/fit.ts';
 import {
   createSetComparison,
   findPlannedSetOrTime,
   listNodesSourcesFirst,
   type PlannedChoices,
   prependPlannedPointInTimeState,
-} from '../../../../core/restore/fitting-sets.ts';
-import { listAffectedPartsReadersFirst, type NetworkPlan } from '../../../../core/restore/network-plan.ts';
-import { findRelianceOfSets } from '../../../../core/restore/reliance.ts';
-import { listComponentRestores, listPassedConsistencyCheckTimes } from '../../../../core/restore/restore-log.ts';
-import { findArchivedNode } from '../../../../core/sets/archive.ts';
-import type { Manifest } from '../../../../core/sets/manifest.ts';
-import { getReadingIfKnown, type Invariant } from '../../../../core/sets/positions.ts';
-import { type Vault, VaultUnavailable } from '../../../../core/vault.ts';
-import { mapConcurrent } from '../../../../io/async/map-concurrent.ts';
-import { getProtocol } from '../../../../protocols/registry.ts';
-import {
-  listManifestSeqsNewestFirst,
-  listVaultSubfolderNames,
-  readManifest,
-} from '../../../../vault/logs/manifests.ts';
-import { readRestoredOrTrustedEntries } from '../../../../vault/records/restores.ts';
-import type { LoadedConfig } from '../../../shared/config.ts';
-import type { Context } from '../../../shared/context.ts';
-import { formatVaultAddress } from '../../../shared/vaults.ts';
+} from '#core/restore/fitting-sets.ts';
+import { listAffectedPartsReadersFirst, type NetworkPlan } from '#core/restore/network-plan.ts';
+import { findRelianceOfSets } from '#core/restore/reliance.ts';
+import { listComponentRestores, listPassedConsistencyCheckTimes } from '#core/restore/restore-log.ts';
+import { findArchivedNode } from '#core/sets/archive.ts';
+import type { Manifest } from '#core/sets/manifest.ts';
+import { getReadingIfKnown, type Invariant } from '#core/sets/positions.ts';
+import { type Vault, VaultUnavailable } from '#core/vault.ts';
+import type { LoadedConfig } from '#features/shared/config.ts';
+import type { Context } from '#features/shared/context.ts';
+import { formatVaultAddress } from '#features/shared/vaults.ts';
+import { mapConcurrent } from '#io/async/map-concurrent.ts';
+import { getProtocol } from '#protocols/registry.ts';
+import { listManifestSeqsNewestFirst, listVaultSubfolderNames, readManifest } from '#vault/logs/manifests.ts';
+import { readRestoredOrTrustedEntries } from '#vault/records/restores.ts';
 import { formatPlanCommand } from '../../shared/commands.ts';
 import type { ComparedSet } from '../../survey/choose-set.ts';
 import { type PlannedPart, tryReadNewestEndReceipt } from '../../survey/members.ts';

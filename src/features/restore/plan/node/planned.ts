@@ -1,5 +1,5 @@
-import type { PassedOver } from '../../../../core/restore/objections.ts';
-import type { DrillRecord } from '../../../../core/sets/drill.ts';
+import type { PassedOver } from '#core/restore/objections.ts';
+import type { DrillRecord } from '#core/sets/drill.ts';
 import type { OtherNode } from '../network/vault-nodes.ts';
 import type { SetPlan } from '../set-plan.ts';
 

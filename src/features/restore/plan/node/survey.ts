@@ -1,7 +1,7 @@
-import { LogMissing, orderForSettings, type Point } from '../../../../core/restore/points.ts';
-import { requireSetBySelector } from '../../../../vault/logs/manifests.ts';
-import { type Context, findConfiguredContext, type VaultContext } from '../../../shared/context.ts';
-import { parseRequestTime } from '../../../shared/requests/request-time.ts';
+import { LogMissing, orderForSettings, type Point } from '#core/restore/points.ts';
+import { type Context, findConfiguredContext, type VaultContext } from '#features/shared/context.ts';
+import { parseRequestTime } from '#features/shared/requests/request-time.ts';
+import { requireSetBySelector } from '#vault/logs/manifests.ts';
 import type { RestorePlanRequest } from '../../contracts/request.ts';
 import { mapPointsByComponent, resolveRestorePoints } from '../../kinds/points.ts';
 import { resolveBackedUpNode, resolveSurveyOptions, surveyWholeNode } from '../../survey/choose-set.ts';

@@ -1,7 +1,7 @@
 import { dirname } from 'node:path';
-import { describeChoice } from '../../../../core/restore/choose-states.ts';
-import type { DatabasePlan } from '../../../../core/restore/database-plan.ts';
-import type { PlanPart } from '../../../../core/restore/network-plan.ts';
+import { describeChoice } from '#core/restore/choose-states.ts';
+import type { DatabasePlan } from '#core/restore/database-plan.ts';
+import type { PlanPart } from '#core/restore/network-plan.ts';
 import { describePlannedPart, formatPartId } from '../../shared/wording.ts';
 import { type ListedRecovery, outlinePlan, type PlanOutline } from './outline.ts';
 

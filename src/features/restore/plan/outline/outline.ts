@@ -1,7 +1,7 @@
-import type { DatabasePlan } from '../../../../core/restore/database-plan.ts';
-import { listRdsTargets } from '../../../../core/restore/rds.ts';
-import type { ListedStep } from '../../../../core/restore/steps.ts';
-import { getTargetForm, goesIntoRunningNode } from '../../../../core/restore/targets.ts';
+import type { DatabasePlan } from '#core/restore/database-plan.ts';
+import { listRdsTargets } from '#core/restore/rds.ts';
+import type { ListedStep } from '#core/restore/steps.ts';
+import { getTargetForm, goesIntoRunningNode } from '#core/restore/targets.ts';
 import { describeAfterStart, listOtherNodeCautionTexts, listSetCautions } from '../../shared/wording.ts';
 
 export type Row = readonly [string, string];

@@ -1,6 +1,6 @@
-import type { Command } from '../../../../core/restore/plan.ts';
-import type { ListedStep } from '../../../../core/restore/steps.ts';
-import { escapeInvisible } from '../../../../core/text/printable.ts';
+import type { Command } from '#core/restore/plan.ts';
+import type { ListedStep } from '#core/restore/steps.ts';
+import { escapeInvisible } from '#core/text/printable.ts';
 import { formatStepTitle } from '../../shared/wording.ts';
 
 export const formatSection = (title: string, lines: readonly string[]): string[] =>

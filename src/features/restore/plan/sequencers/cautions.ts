@@ -1,7 +1,7 @@
-import { UNSEEN_PEERS } from '../../../../core/restore/peer-help.ts';
-import { getQuorumSize } from '../../../../core/sets/quorums.ts';
-import { lacksOrderer } from '../../../../protocols/canton/orderer/groups.ts';
-import { selectFirstToStart, sortNewestFirst } from '../../../../protocols/canton/orderer/quorum.ts';
+import { UNSEEN_PEERS } from '#core/restore/peer-help.ts';
+import { getQuorumSize } from '#core/sets/quorums.ts';
+import { lacksOrderer } from '#protocols/canton/orderer/groups.ts';
+import { selectFirstToStart, sortNewestFirst } from '#protocols/canton/orderer/quorum.ts';
 import {
   describeQuorumProblem,
   describeStanding,
@@ -9,7 +9,7 @@ import {
   listSizeWarnings,
   PAIR_ORDERERS,
   SEVERAL_SEQUENCERS_GUIDE,
-} from '../../../../protocols/canton/orderer/quorum-messages.ts';
+} from '#protocols/canton/orderer/quorum-messages.ts';
 import type { SynchronizerCaution } from '../synchronizers.ts';
 import { listPrunedSurvivors, type QuorumOutlook } from './outlook.ts';
 

@@ -1,10 +1,10 @@
-import type { Choice, Part } from '../../../../core/restore/fit.ts';
-import { NoSafeSet } from '../../../../core/restore/objections.ts';
-import { type PeerHelp, UNSEEN_PEERS } from '../../../../core/restore/peer-help.ts';
-import { mapConcurrent } from '../../../../io/async/map-concurrent.ts';
-import { canJoinSurvivors } from '../../../../protocols/canton/orderer/quorum.ts';
-import { describeQuorumProblem } from '../../../../protocols/canton/orderer/quorum-messages.ts';
-import type { Backup } from '../../../../vault/sets/catalogue.ts';
+import type { Choice, Part } from '#core/restore/fit.ts';
+import { NoSafeSet } from '#core/restore/objections.ts';
+import { type PeerHelp, UNSEEN_PEERS } from '#core/restore/peer-help.ts';
+import { mapConcurrent } from '#io/async/map-concurrent.ts';
+import { canJoinSurvivors } from '#protocols/canton/orderer/quorum.ts';
+import { describeQuorumProblem } from '#protocols/canton/orderer/quorum-messages.ts';
+import type { Backup } from '#vault/sets/catalogue.ts';
 import type { RestorePlanRequest } from '../../contracts/request.ts';
 import { listConfiguredDatabasesWithInvariants } from '../../survey/parts.ts';
 import { isAmong, listDatabaseIds, readSurvivors, readSynchronizers } from '../../survey/sequencers.ts';

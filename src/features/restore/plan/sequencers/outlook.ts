@@ -1,12 +1,12 @@
-import type { PeerHelp } from '../../../../core/restore/peer-help.ts';
-import type { SynchronizerPart } from '../../../../protocols/canton/orderer/outlook.ts';
+import type { PeerHelp } from '#core/restore/peer-help.ts';
+import type { SynchronizerPart } from '#protocols/canton/orderer/outlook.ts';
 import {
   canJoinSurvivors,
   findQuorumProblem,
   type QuorumProblem,
   type Standing,
   toStanding,
-} from '../../../../protocols/canton/orderer/quorum.ts';
+} from '#protocols/canton/orderer/quorum.ts';
 import {
   type ConfiguredSequencer,
   isAmong,

@@ -1,15 +1,15 @@
 import * as z from 'zod';
-import { getRecoveryMachineName } from '../../../../core/aws/deployed-names.ts';
-import { buildExecutionName, ExecutionAborted, type Executions, FailedOnAws } from '../../../../core/aws/executions.ts';
-import { type ErrorKind, readOrElse } from '../../../../core/errors.ts';
-import { tryParseJson } from '../../../../core/parsing/json.ts';
-import { openNotes } from '../../../../core/restore/notes/notes.ts';
-import { OPEN_STEP_LINE } from '../../../../core/restore/notes/run.ts';
-import { buildWorkflowInput, type WorkflowInput, WorkflowReport } from '../../../../core/restore/workflow.ts';
-import { pause } from '../../../../local/timers.ts';
-import type { Context } from '../../../shared/context.ts';
-import { Interrupted } from '../../../shared/errors/interrupted.ts';
-import { UsageError } from '../../../shared/usage-error.ts';
+import { getRecoveryMachineName } from '#core/aws/deployed-names.ts';
+import { buildExecutionName, ExecutionAborted, type Executions, FailedOnAws } from '#core/aws/executions.ts';
+import { type ErrorKind, readOrElse } from '#core/errors.ts';
+import { tryParseJson } from '#core/parsing/json.ts';
+import { openNotes } from '#core/restore/notes/notes.ts';
+import { OPEN_STEP_LINE } from '#core/restore/notes/run.ts';
+import { buildWorkflowInput, type WorkflowInput, WorkflowReport } from '#core/restore/workflow.ts';
+import type { Context } from '#features/shared/context.ts';
+import { Interrupted } from '#features/shared/errors/interrupted.ts';
+import { UsageError } from '#features/shared/usage-error.ts';
+import { pause } from '#local/timers.ts';
 import { listRequestedNodes, type NodeChoice } from '../../contracts/request.ts';
 import { listLastRuns } from '../../records/journal.ts';
 import { isHeldByWorkflow, selectOpenRuns } from '../../records/open-recovery.ts';
@@ -59,7 +59,7 @@ async function openWorkflow({ config: { aws, network } }: Context): Promise<Exec
       `${network} has no recovery workflow`,
       'Leave out --workflow. To deploy one, set the prop `recoveryWorkflow`, or `aws.recoveryWorkflow` in the config.',
     );
-  const { createDeploymentExecutionsClient } = await import('../../../../aws/deployment/executions.ts');
+  const { createDeploymentExecutionsClient } = await import('#aws/deployment/executions.ts');
   return createDeploymentExecutionsClient(aws, getRecoveryMachineName(network));
 }
 

@@ -1,17 +1,17 @@
-import type { Config } from '../../../../config/schema.ts';
-import type { Sha256 } from '../../../../core/names.ts';
-import { readCheckpoint } from '../../../../core/restore/checkpoint.ts';
-import { groupCorrections } from '../../../../core/restore/corrections.ts';
-import { findOutcome, isUndoRun, PAUSE_STEP, type RunRecord } from '../../../../core/restore/run-record.ts';
+import type { Config } from '#config/schema.ts';
+import type { Sha256 } from '#core/names.ts';
+import { readCheckpoint } from '#core/restore/checkpoint.ts';
+import { groupCorrections } from '#core/restore/corrections.ts';
+import { findOutcome, isUndoRun, PAUSE_STEP, type RunRecord } from '#core/restore/run-record.ts';
 import {
   buildWorkflowInput,
   findChoiceKey,
   RecoveryInputInvalid,
   type WorkflowInput,
   type WorkflowReport,
-} from '../../../../core/restore/workflow.ts';
-import type { Context } from '../../../shared/context.ts';
-import type { Invocation } from '../../../shared/system/invocation.ts';
+} from '#core/restore/workflow.ts';
+import type { Context } from '#features/shared/context.ts';
+import type { Invocation } from '#features/shared/system/invocation.ts';
 import type { Recovery } from '../../contracts/recovery.ts';
 import { listRequestedNodes, type RestorePlanRequest } from '../../contracts/request.ts';
 import { NETWORK_PLAN_FILE } from '../../plan/network/plan-folder.ts';

@@ -1,8 +1,8 @@
 import { resolve } from 'node:path';
-import { findDenial } from '../../../../core/aws/denial.ts';
-import { LedgerholdError, readOrElse } from '../../../../core/errors.ts';
-import type { Clock, Journal } from '../../../../core/ports.ts';
-import { readCheckpoint } from '../../../../core/restore/checkpoint.ts';
+import { findDenial } from '#core/aws/denial.ts';
+import { LedgerholdError, readOrElse } from '#core/errors.ts';
+import type { Clock, Journal } from '#core/ports.ts';
+import { readCheckpoint } from '#core/restore/checkpoint.ts';
 import {
   type advanceRecovery,
   INVOCATION_SECONDS,
@@ -10,13 +10,13 @@ import {
   WAITING_ERROR,
   type WorkflowInput,
   WorkflowReport,
-} from '../../../../core/restore/workflow.ts';
-import { buildNotification } from '../../../../core/restore/workflow-notification.ts';
-import type { InputOf, OutputOf } from '../../../../core/step.ts';
-import { fetchStackConfig } from '../../../shared/aws/stack-config.ts';
-import { loadConfig } from '../../../shared/config.ts';
-import { type BaseContext, createContext, type Environment } from '../../../shared/context.ts';
-import { Yielded } from '../../../shared/system/invocation.ts';
+} from '#core/restore/workflow.ts';
+import { buildNotification } from '#core/restore/workflow-notification.ts';
+import type { InputOf, OutputOf } from '#core/step.ts';
+import { fetchStackConfig } from '#features/shared/aws/stack-config.ts';
+import { loadConfig } from '#features/shared/config.ts';
+import { type BaseContext, createContext, type Environment } from '#features/shared/context.ts';
+import { Yielded } from '#features/shared/system/invocation.ts';
 import { isOpenRun, type RunEntry } from '../../records/journal.ts';
 import { withScratchFolder } from '../plans.ts';
 import { abandon, carryOut, findOwnRun, type Job, runDryRun, toResumeInput } from './execution.ts';

@@ -1,8 +1,8 @@
-import { isRecoveredByWorkflow } from '../../../../config/aws/recovery.ts';
-import type { DeploymentConfig } from '../../../../protocols/schema/node-schema.ts';
-import type { LoadedConfig } from '../../../shared/config.ts';
-import { NotSupportedYet, requireNamedOrOnlyNode } from '../../../shared/config.ts';
-import type { Context } from '../../../shared/context.ts';
+import { isRecoveredByWorkflow } from '#config/aws/recovery.ts';
+import type { LoadedConfig } from '#features/shared/config.ts';
+import { NotSupportedYet, requireNamedOrOnlyNode } from '#features/shared/config.ts';
+import type { Context } from '#features/shared/context.ts';
+import type { DeploymentConfig } from '#protocols/schema/node-schema.ts';
 
 /** Throws `UnknownNode`, or `NotSupportedYet` for a node with dumps, volumes or a chain. */
 export function assertRecoveredByWorkflow(ctx: Context, names: readonly string[]): void {

@@ -1,15 +1,15 @@
 import * as z from 'zod';
-import { toCanonicalBytes } from '../../../../core/canonical.ts';
-import type { Sha256 } from '../../../../core/names.ts';
-import { tryParseJson } from '../../../../core/parsing/json.ts';
-import type { RestorePlan } from '../../../../core/restore/plan.ts';
-import { RecoveryOptions, type RunRecord } from '../../../../core/restore/run-record.ts';
-import { StoredRestorePlan, toCurrentPlan } from '../../../../core/restore/stored-plan.ts';
-import { RecoveryInputInvalid } from '../../../../core/restore/workflow.ts';
-import { sha256 } from '../../../../io/crypto/digest.ts';
-import { putDocumentIfAbsent } from '../../../../vault/logs/documents.ts';
-import type { Context } from '../../../shared/context.ts';
-import { openWritableVault } from '../../../shared/vaults.ts';
+import { toCanonicalBytes } from '#core/canonical.ts';
+import type { Sha256 } from '#core/names.ts';
+import { tryParseJson } from '#core/parsing/json.ts';
+import type { RestorePlan } from '#core/restore/plan.ts';
+import { RecoveryOptions, type RunRecord } from '#core/restore/run-record.ts';
+import { StoredRestorePlan, toCurrentPlan } from '#core/restore/stored-plan.ts';
+import { RecoveryInputInvalid } from '#core/restore/workflow.ts';
+import type { Context } from '#features/shared/context.ts';
+import { openWritableVault } from '#features/shared/vaults.ts';
+import { sha256 } from '#io/crypto/digest.ts';
+import { putDocumentIfAbsent } from '#vault/logs/documents.ts';
 import { StoredCheckablePlan } from '../../shared/plan-file.ts';
 import { type LoadedPlan, listStoredPlans } from '../plans.ts';
 

@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from 'node:util';
-import { isRecoveredByWorkflow } from '../../../../config/aws/recovery.ts';
-import { readOrElse } from '../../../../core/errors.ts';
-import { buildWorkflowInput, WorkflowInput } from '../../../../core/restore/workflow.ts';
+import { isRecoveredByWorkflow } from '#config/aws/recovery.ts';
+import { readOrElse } from '#core/errors.ts';
+import { buildWorkflowInput, WorkflowInput } from '#core/restore/workflow.ts';
 import { listRequestedNodes } from '../../contracts/request.ts';
 import { listLastRuns } from '../../records/journal.ts';
 import { selectOpenRuns } from '../../records/open-recovery.ts';

@@ -1,9 +1,9 @@
-import { tryRead } from '../../../../core/errors.ts';
-import { byHand, DONE, notDone } from '../../../../core/restore/steps.ts';
-import { formatCount } from '../../../../core/text/format-count.ts';
-import { addMissingBatches, BATCH_COMMANDS, mayAddBatches } from '../../../../protocols/canton/orderer/batches.ts';
-import { lacksOrderer } from '../../../../protocols/canton/orderer/groups.ts';
-import type { Context } from '../../../shared/context.ts';
+import { tryRead } from '#core/errors.ts';
+import { byHand, DONE, notDone } from '#core/restore/steps.ts';
+import { formatCount } from '#core/text/format-count.ts';
+import type { Context } from '#features/shared/context.ts';
+import { addMissingBatches, BATCH_COMMANDS, mayAddBatches } from '#protocols/canton/orderer/batches.ts';
+import { lacksOrderer } from '#protocols/canton/orderer/groups.ts';
 import type { RunCondition, RunState, Step } from '../../contracts/recovery.ts';
 import { resolveSourcesWithSuperuserLogin } from '../../shared/sources.ts';
 import { connect, findOrdererSource, type RunSequencer, type RunSynchronizer, readStanding } from './synchronizers.ts';

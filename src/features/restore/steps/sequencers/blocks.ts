@@ -1,22 +1,22 @@
-import { defineError, type LedgerholdError, tryRead } from '../../../../core/errors.ts';
-import { SEQUENCER_STANDING } from '../../../../core/restore/notes/sequencers.ts';
-import { byHand, cannotTell, DONE, notDone, type StepCheck } from '../../../../core/restore/steps.ts';
-import { isDatabaseGone } from '../../../../io/postgres/failures.ts';
+import { defineError, type LedgerholdError, tryRead } from '#core/errors.ts';
+import { SEQUENCER_STANDING } from '#core/restore/notes/sequencers.ts';
+import { byHand, cannotTell, DONE, notDone, type StepCheck } from '#core/restore/steps.ts';
+import { isDatabaseGone } from '#io/postgres/failures.ts';
 import {
   BLOCK_TIMES_QUERY,
   type BlockDifference,
   type BlockTimes,
   findBlockDifference,
   queryBlockTimes,
-} from '../../../../protocols/canton/orderer/blocks.ts';
-import { lacksOrderer } from '../../../../protocols/canton/orderer/groups.ts';
-import { findQuorumProblem, MAX_EPOCHS_APART } from '../../../../protocols/canton/orderer/quorum.ts';
+} from '#protocols/canton/orderer/blocks.ts';
+import { lacksOrderer } from '#protocols/canton/orderer/groups.ts';
+import { findQuorumProblem, MAX_EPOCHS_APART } from '#protocols/canton/orderer/quorum.ts';
 import {
   describeFork,
   describeQuorumProblem,
   SEVERAL_SEQUENCERS_GUIDE,
   STOP_FORKED,
-} from '../../../../protocols/canton/orderer/quorum-messages.ts';
+} from '#protocols/canton/orderer/quorum-messages.ts';
 import type { RunCondition, RunState, Step } from '../../contracts/recovery.ts';
 import { isOverruled } from '../../shared/confirmations.ts';
 import {

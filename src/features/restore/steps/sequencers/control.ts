@@ -1,8 +1,8 @@
-import { DUE_AGAIN } from '../../../../core/restore/notes/loop.ts';
-import { STALLED_SEQUENCERS } from '../../../../core/restore/notes/sequencers.ts';
-import { byHand, cannotTell, DONE, notDone, type StepCheck } from '../../../../core/restore/steps.ts';
-import { getQuorumSize } from '../../../../core/sets/quorums.ts';
-import { selectFirstToStart } from '../../../../protocols/canton/orderer/quorum.ts';
+import { DUE_AGAIN } from '#core/restore/notes/loop.ts';
+import { STALLED_SEQUENCERS } from '#core/restore/notes/sequencers.ts';
+import { byHand, cannotTell, DONE, notDone, type StepCheck } from '#core/restore/steps.ts';
+import { getQuorumSize } from '#core/sets/quorums.ts';
+import { selectFirstToStart } from '#protocols/canton/orderer/quorum.ts';
 import type { Run, RunCondition, RunState, Step } from '../../contracts/recovery.ts';
 import { formatIds, isRunning, listNotedStandings, type RunSequencer, type RunSynchronizer } from './synchronizers.ts';
 

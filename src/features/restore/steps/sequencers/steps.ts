@@ -1,6 +1,6 @@
-import { byHand, guardSteps } from '../../../../core/restore/steps.ts';
-import { getQuorumSize } from '../../../../core/sets/quorums.ts';
-import { listAgreements, REJECTIONS_AFTERWARDS } from '../../../../protocols/canton/orderer/quorum-messages.ts';
+import { byHand, guardSteps } from '#core/restore/steps.ts';
+import { getQuorumSize } from '#core/sets/quorums.ts';
+import { listAgreements, REJECTIONS_AFTERWARDS } from '#protocols/canton/orderer/quorum-messages.ts';
 import type { Step } from '../../contracts/recovery.ts';
 import { buildBatchStep } from './batches.ts';
 import { buildCompareStep, listQuorumConditions } from './blocks.ts';

@@ -1,9 +1,9 @@
-import { tryRead } from '../../../../core/errors.ts';
-import { STALLED_SEQUENCERS } from '../../../../core/restore/notes/sequencers.ts';
-import { cannotTell, DONE, notDone, type StepCheck } from '../../../../core/restore/steps.ts';
-import { mapConcurrent } from '../../../../io/async/map-concurrent.ts';
-import { EPOCH_BLOCKS, type Standing } from '../../../../protocols/canton/orderer/quorum.ts';
-import { describeStanding, SEVERAL_SEQUENCERS_GUIDE } from '../../../../protocols/canton/orderer/quorum-messages.ts';
+import { tryRead } from '#core/errors.ts';
+import { STALLED_SEQUENCERS } from '#core/restore/notes/sequencers.ts';
+import { cannotTell, DONE, notDone, type StepCheck } from '#core/restore/steps.ts';
+import { mapConcurrent } from '#io/async/map-concurrent.ts';
+import { EPOCH_BLOCKS, type Standing } from '#protocols/canton/orderer/quorum.ts';
+import { describeStanding, SEVERAL_SEQUENCERS_GUIDE } from '#protocols/canton/orderer/quorum-messages.ts';
 import type { RunCondition, RunState, Step } from '../../contracts/recovery.ts';
 import { COMPARE_BY_HAND, checkSameBlocks } from './blocks.ts';
 import { buildStalledRestartStep } from './control.ts';

@@ -1,5 +1,5 @@
 import * as z from 'zod';
-import { type ConcurrentDumps, countAffordableJobs, findConnectionShortage } from '../../../../core/sets/dump-jobs.ts';
+import { type ConcurrentDumps, countAffordableJobs, findConnectionShortage } from '#core/sets/dump-jobs.ts';
 import type { SnapshotReader } from './snapshot-reader.ts';
 
 /** The node's role is subject to the database's limit, even if the dump's is a superuser. */

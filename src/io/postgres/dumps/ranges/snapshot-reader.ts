@@ -1,6 +1,6 @@
-import type { Chunking } from '../../../process/large-pipe.ts';
-import type { LargeOutputProgram } from '../../../process/program.ts';
-import { readAllBytes } from '../../../streams/chunks.ts';
+import type { Chunking } from '#io/process/large-pipe.ts';
+import type { LargeOutputProgram } from '#io/process/program.ts';
+import { readAllBytes } from '#io/streams/chunks.ts';
 import type { Connection } from '../../connection.ts';
 import { createToolError } from '../../failures.ts';
 import { connectWithCurrentLogin } from '../../login.ts';

@@ -1,6 +1,6 @@
-import { getErrorMessage, ignoreError } from '../../../../core/errors.ts';
-import { MIN_RANGED_TABLE_BYTES, MIN_RANGED_TABLE_MULTIPLE } from '../../../../core/sets/dump-jobs.ts';
-import { prependChunk, type RemainingBytes } from '../../../streams/chunks.ts';
+import { getErrorMessage, ignoreError } from '#core/errors.ts';
+import { MIN_RANGED_TABLE_BYTES, MIN_RANGED_TABLE_MULTIPLE } from '#core/sets/dump-jobs.ts';
+import { prependChunk, type RemainingBytes } from '#io/streams/chunks.ts';
 import { UnsupportedDump } from '../../errors.ts';
 import type { Snapshot } from '../../sessions/snapshot.ts';
 import { parseMajorVersion } from '../../tool-folder.ts';

@@ -2,7 +2,7 @@ import { availableParallelism } from 'node:os';
 import { extname, join } from 'node:path';
 import type { Worker } from 'node:worker_threads';
 import pLimit from 'p-limit';
-import { startThread } from '../../../threads/thread.ts';
+import { startThread } from '#io/threads/thread.ts';
 import type { EncodeTask } from './copy-worker.ts';
 
 /** Two threads convert faster than the main thread decrypts. All loads of the process share them. */

@@ -1,7 +1,7 @@
 import { beforeEach, expect, test } from '@jest/globals';
-import { createNotes } from '../../../../../src/core/restore/notes/notes.ts';
-import { LoginRefused, NoSuchDatabase } from '../../../../../src/io/postgres/errors.ts';
-import { replaceExports } from '../../../../support/restore/replace-exports.ts';
+import { createNotes } from '#core/restore/notes/notes.ts';
+import { LoginRefused, NoSuchDatabase } from '#io/postgres/errors.ts';
+import { replaceExports } from '#test/support/restore/replace-exports.ts';
 
 // s1 is restored at block 20, and its three peers have survived.
 let heights: Record<string, number> = {};
@@ -18,10 +18,8 @@ await replaceExports('features/restore/steps/sequencers/synchronizers', {
   },
   readStanding: async (_: unknown, { id }: { id: string }) => ({ id, height: heights[id], decided: heights[id] }),
 });
-const { buildCompareStep, checkSameBlocks } = await import(
-  '../../../../../src/features/restore/steps/sequencers/blocks.ts'
-);
-const { buildWaitSteps } = await import('../../../../../src/features/restore/steps/sequencers/watch.ts');
+const { buildCompareStep, checkSameBlocks } = await import('#features/restore/steps/sequencers/blocks.ts');
+const { buildWaitSteps } = await import('#features/restore/steps/sequencers/watch.ts');
 
 const sequencers = ['s1', 's2', 's3', 's4'].map((id) => ({ id, isRestored: id === 's1' }));
 const restored = sequencers.slice(0, 1);

@@ -2,11 +2,11 @@ import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
-import type { ThrowawayPostgres } from '../../../../../src/io/postgres/servers/server.ts';
-import { compareWithPgDump, runStockTool, TINY_RANGES, toScript } from '../../../../support/postgres/ranged-dumps.ts';
-import { startTestPostgres } from '../../../../support/postgres/test-server.ts';
-import { describeWithEveryPostgres } from '../../../../support/postgres-versions.ts';
-import { connectPostgres } from '../../../../support/sets/demo-network.ts';
+import type { ThrowawayPostgres } from '#io/postgres/servers/server.ts';
+import { compareWithPgDump, runStockTool, TINY_RANGES, toScript } from '#test/support/postgres/ranged-dumps.ts';
+import { startTestPostgres } from '#test/support/postgres/test-server.ts';
+import { describeWithEveryPostgres } from '#test/support/postgres-versions.ts';
+import { connectPostgres } from '#test/support/sets/demo-network.ts';
 
 const SCHEMA = String.raw`
   CREATE TABLE events AS SELECT i AS id, sha256(i::text::bytea) AS hash, i / 7.0::float8 AS ratio,

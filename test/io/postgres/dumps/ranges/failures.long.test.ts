@@ -5,16 +5,16 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, afterEach, beforeAll, describe, expect, test } from '@jest/globals';
 import type { Client } from 'pg';
-import type { Artifact } from '../../../../../src/core/sets/receipts.ts';
-import type { PostgresSource } from '../../../../../src/io/postgres/connection.ts';
-import type { DumpOptions } from '../../../../../src/io/postgres/dumps/dump.ts';
-import type { ThrowawayPostgres } from '../../../../../src/io/postgres/servers/server.ts';
-import { readAllBytes } from '../../../../../src/io/streams/chunks.ts';
-import { compareWithPgDump, dumpByRanges, TINY_RANGES, toScript } from '../../../../support/postgres/ranged-dumps.ts';
-import { startTestPostgres } from '../../../../support/postgres/test-server.ts';
-import { describeWithPostgres } from '../../../../support/postgres.ts';
-import { pollUntilDefined } from '../../../../support/processes.ts';
-import { connectPostgres } from '../../../../support/sets/demo-network.ts';
+import type { Artifact } from '#core/sets/receipts.ts';
+import type { PostgresSource } from '#io/postgres/connection.ts';
+import type { DumpOptions } from '#io/postgres/dumps/dump.ts';
+import type { ThrowawayPostgres } from '#io/postgres/servers/server.ts';
+import { readAllBytes } from '#io/streams/chunks.ts';
+import { compareWithPgDump, dumpByRanges, TINY_RANGES, toScript } from '#test/support/postgres/ranged-dumps.ts';
+import { startTestPostgres } from '#test/support/postgres/test-server.ts';
+import { describeWithPostgres } from '#test/support/postgres.ts';
+import { pollUntilDefined } from '#test/support/processes.ts';
+import { connectPostgres } from '#test/support/sets/demo-network.ts';
 
 const OUR_SESSIONS = "FROM pg_stat_activity WHERE application_name = 'ledgerhold'";
 

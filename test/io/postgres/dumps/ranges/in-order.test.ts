@@ -1,9 +1,9 @@
 import { setImmediate } from 'node:timers/promises';
 import { expect, test } from '@jest/globals';
 import * as fc from 'fast-check';
-import { type RangeReader, readRangesInOrder } from '../../../../../src/io/postgres/dumps/ranges/in-order.ts';
-import { planRanges } from '../../../../../src/io/postgres/dumps/ranges/plan.ts';
-import type { LargeTable } from '../../../../../src/io/postgres/dumps/ranges/tables.ts';
+import { type RangeReader, readRangesInOrder } from '#io/postgres/dumps/ranges/in-order.ts';
+import { planRanges } from '#io/postgres/dumps/ranges/plan.ts';
+import type { LargeTable } from '#io/postgres/dumps/ranges/tables.ts';
 
 const BUFFERS = { bufferBytes: 15, maxBuffers: 8 };
 

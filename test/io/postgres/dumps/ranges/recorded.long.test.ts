@@ -2,10 +2,10 @@ import { execFileSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
-import type { ThrowawayPostgres } from '../../../../../src/io/postgres/servers/server.ts';
-import { compareWithPgDump, runStockTool } from '../../../../support/postgres/ranged-dumps.ts';
-import { startTestPostgres } from '../../../../support/postgres/test-server.ts';
-import { describeWithEveryPostgres } from '../../../../support/postgres-versions.ts';
+import type { ThrowawayPostgres } from '#io/postgres/servers/server.ts';
+import { compareWithPgDump, runStockTool } from '#test/support/postgres/ranged-dumps.ts';
+import { startTestPostgres } from '#test/support/postgres/test-server.ts';
+import { describeWithEveryPostgres } from '#test/support/postgres-versions.ts';
 
 const fixtures = process.env['LEDGERHOLD_FIXTURES'];
 const describeWithFixtures =

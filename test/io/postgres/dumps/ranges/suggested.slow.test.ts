@@ -1,14 +1,14 @@
 import { afterAll, afterEach, beforeAll, expect, jest, test } from '@jest/globals';
 import type { Client } from 'pg';
-import { type DumpPlan, FIRST_DUMP_PLAN } from '../../../../../src/core/sets/dump-plan.ts';
-import type { DumpOptions } from '../../../../../src/io/postgres/dumps/dump.ts';
-import { DumpCutShort } from '../../../../../src/io/postgres/errors.ts';
-import type { ThrowawayPostgres } from '../../../../../src/io/postgres/servers/server.ts';
-import { readAllBytes } from '../../../../../src/io/streams/chunks.ts';
-import { compareWithPgDump, dumpByRanges } from '../../../../support/postgres/ranged-dumps.ts';
-import { startTestPostgres } from '../../../../support/postgres/test-server.ts';
-import { describeWithPostgres } from '../../../../support/postgres.ts';
-import { connectPostgres } from '../../../../support/sets/demo-network.ts';
+import { type DumpPlan, FIRST_DUMP_PLAN } from '#core/sets/dump-plan.ts';
+import type { DumpOptions } from '#io/postgres/dumps/dump.ts';
+import { DumpCutShort } from '#io/postgres/errors.ts';
+import type { ThrowawayPostgres } from '#io/postgres/servers/server.ts';
+import { readAllBytes } from '#io/streams/chunks.ts';
+import { compareWithPgDump, dumpByRanges } from '#test/support/postgres/ranged-dumps.ts';
+import { startTestPostgres } from '#test/support/postgres/test-server.ts';
+import { describeWithPostgres } from '#test/support/postgres.ts';
+import { connectPostgres } from '#test/support/sets/demo-network.ts';
 
 const PLAN: DumpPlan = { ...FIRST_DUMP_PLAN, jobs: 8 };
 const PAUSED: DumpPlan = { jobs: 1, setbacks: 2, pause: 8 };

@@ -1,5 +1,5 @@
 import { expect, test } from '@jest/globals';
-import { type ColumnType, encodeRows } from '../../../../../src/io/postgres/restores/binary/encode.ts';
+import { type ColumnType, encodeRows } from '#io/postgres/restores/binary/encode.ts';
 
 function encode(rows: string, types: readonly ColumnType[], room = 200): string | undefined {
   const output = Buffer.alloc(room, 0xaa);

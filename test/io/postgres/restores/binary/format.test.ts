@@ -1,5 +1,5 @@
 import { expect, test } from '@jest/globals';
-import { chooseCopyFormat } from '../../../../../src/io/postgres/restores/binary/format.ts';
+import { chooseCopyFormat } from '#io/postgres/restores/binary/format.ts';
 
 test.each([
   [undefined, 2, [], 'auto'],

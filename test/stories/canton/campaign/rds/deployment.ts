@@ -1,8 +1,8 @@
-import { connectInsideVpc, findPostgres } from '../../../../../scripts/emulator/rds.ts';
-import { ExampleApp } from '../../../../support/emulators/example-app.ts';
-import { startMinistack } from '../../../../support/emulators/ministack.ts';
-import type { Component } from '../../../../support/emulators/toy-canton.ts';
-import { startForwarder } from '../../../campaign/rds/forwarder.ts';
+import { connectInsideVpc, findPostgres } from '#scripts/emulator/rds.ts';
+import { startForwarder } from '#test/stories/campaign/rds/forwarder.ts';
+import { ExampleApp } from '#test/support/emulators/example-app.ts';
+import { startMinistack } from '#test/support/emulators/ministack.ts';
+import type { Component } from '#test/support/emulators/toy-canton.ts';
 import { getNodeName, isParticipant, NODE_ROLES, type Role } from '../canton-config.ts';
 import type { DatabaseServer } from '../database-server.ts';
 import { NODE } from '../storage/storage.ts';

@@ -1,7 +1,7 @@
-import type { ExampleApp } from '../../../../support/emulators/example-app.ts';
-import { queryInstance } from '../../../campaign/rds/instances.ts';
-import { recoverByWorkflow } from '../../../campaign/rds/workflow.ts';
-import type { Backup } from '../../../campaign/rounds.ts';
+import { queryInstance } from '#test/stories/campaign/rds/instances.ts';
+import { recoverByWorkflow } from '#test/stories/campaign/rds/workflow.ts';
+import type { Backup } from '#test/stories/campaign/rounds.ts';
+import type { ExampleApp } from '#test/support/emulators/example-app.ts';
 import { followPlan, installPrograms, openShell, type Shell } from '../by-hand.ts';
 import type { DatabaseServer } from '../database-server.ts';
 import type { Network } from '../network.ts';

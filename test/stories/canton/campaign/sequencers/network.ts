@@ -2,11 +2,7 @@ import { existsSync } from 'node:fs';
 import { mkdir, mkdtemp, rename, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import {
-  createDatabaseHost,
-  type DatabaseHost,
-  type HostedServer,
-} from '../../../../support/postgres/database-host.ts';
+import { createDatabaseHost, type DatabaseHost, type HostedServer } from '#test/support/postgres/database-host.ts';
 import { PARTICIPANTS } from '../canton-config.ts';
 import { type CantonConsole, startConsole } from '../console.ts';
 import { createDatabase, dumpDatabase, loadDatabase } from '../database-server.ts';

@@ -1,11 +1,11 @@
 import { randomUUID } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect } from '@jest/globals';
-import { pollUntilDefined } from '../../../../support/processes.ts';
-import type { SeededRandom } from '../../../../support/seeded-random.ts';
-import { type Activity, backUpAtRandomMoment, runDuring } from '../../../campaign/moments.ts';
-import { expectToComeBack } from '../../../campaign/report.ts';
-import { playRound, type Subject } from '../../../campaign/rounds.ts';
+import { type Activity, backUpAtRandomMoment, runDuring } from '#test/stories/campaign/moments.ts';
+import { expectToComeBack } from '#test/stories/campaign/report.ts';
+import { playRound, type Subject } from '#test/stories/campaign/rounds.ts';
+import { pollUntilDefined } from '#test/support/processes.ts';
+import type { SeededRandom } from '#test/support/seeded-random.ts';
 import { PARTICIPANTS } from '../canton-config.ts';
 import { getOrdererDatabase, isSequencer, type NodeName, SEQUENCERS, type Sequencer } from './config.ts';
 import { type Network, restartCrashedSequencers } from './network.ts';

@@ -1,5 +1,5 @@
 import { afterAll, describe, test } from '@jest/globals';
-import { createSeriesRandom } from '../../../campaign/moments.ts';
+import { createSeriesRandom } from '#test/stories/campaign/moments.ts';
 import { CANTON } from '../founding.ts';
 import { NODES } from './config.ts';
 import { createNetwork, type Network } from './network.ts';

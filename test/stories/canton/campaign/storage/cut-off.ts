@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect } from '@jest/globals';
-import type { HostedServer } from '../../../../support/postgres/database-host.ts';
-import { pollUntilDefined } from '../../../../support/processes.ts';
+import type { HostedServer } from '#test/support/postgres/database-host.ts';
+import { pollUntilDefined } from '#test/support/processes.ts';
 import type { Network } from '../network.ts';
 import { type Heights, readHeights, readOrdererRows } from '../orderer-rows.ts';
 

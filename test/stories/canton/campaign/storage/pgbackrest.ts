@@ -1,8 +1,8 @@
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { NetworkPlan } from '../../../../../src/core/restore/network-plan.ts';
-import { isByHand } from '../../../../../src/core/restore/steps.ts';
-import { pollUntilDefined } from '../../../../support/processes.ts';
+import { NetworkPlan } from '#core/restore/network-plan.ts';
+import { isByHand } from '#core/restore/steps.ts';
+import { pollUntilDefined } from '#test/support/processes.ts';
 import { type CreateStorage, listServers, NODE, type StorageSetting, type Workplace } from './storage.ts';
 
 interface PgBackRestOptions {

@@ -1,10 +1,10 @@
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect } from '@jest/globals';
-import { FailoverPlan } from '../../../../../src/core/replication/failover-plan.ts';
-import type { CliResult } from '../../../../support/cli/cli.ts';
-import type { HostedServer } from '../../../../support/postgres/database-host.ts';
-import { pollUntilDefined } from '../../../../support/processes.ts';
+import { FailoverPlan } from '#core/replication/failover-plan.ts';
+import type { CliResult } from '#test/support/cli/cli.ts';
+import type { HostedServer } from '#test/support/postgres/database-host.ts';
+import { pollUntilDefined } from '#test/support/processes.ts';
 import { cutOffOrderer, expectOrdererToHang, type Outcome } from './cut-off.ts';
 import { type CreateStorage, listServers, type Workplace } from './storage.ts';
 

@@ -1,8 +1,8 @@
-import { NodeName } from '../../../../../src/core/names.ts';
-import type { CliResult } from '../../../../support/cli/cli.ts';
-import type { DatabaseHost, HostedServer } from '../../../../support/postgres/database-host.ts';
-import type { Operator } from '../../../../support/restore/recover.ts';
-import type { SeededRandom } from '../../../../support/seeded-random.ts';
+import { NodeName } from '#core/names.ts';
+import type { CliResult } from '#test/support/cli/cli.ts';
+import type { DatabaseHost, HostedServer } from '#test/support/postgres/database-host.ts';
+import type { Operator } from '#test/support/restore/recover.ts';
+import type { SeededRandom } from '#test/support/seeded-random.ts';
 import type { ManualSteps } from '../by-hand.ts';
 import type { Role } from '../canton-config.ts';
 import type { Network } from '../network.ts';

@@ -1,7 +1,7 @@
-import { toInstant } from '../../../../../core/names.ts';
-import type { Clock } from '../../../../../core/ports.ts';
-import type { LeftOut } from '../../../../../core/restore/left-out.ts';
-import { getRestoreMarkIdentity, type RestorePlan, type Target } from '../../../../../core/restore/plan.ts';
+import { toInstant } from '#core/names.ts';
+import type { Clock } from '#core/ports.ts';
+import type { LeftOut } from '#core/restore/left-out.ts';
+import { getRestoreMarkIdentity, type RestorePlan, type Target } from '#core/restore/plan.ts';
 import {
   decideNextDatabaseRestoreStep,
   isMarkFromPlan,
@@ -10,24 +10,20 @@ import {
   type RestoreMark,
   type TargetNames,
   type TargetState,
-} from '../../../../../core/restore/state.ts';
-import type { PostgresSource } from '../../../../../io/postgres/connection.ts';
-import { quoteIdentifier } from '../../../../../io/postgres/quote.ts';
+} from '#core/restore/state.ts';
+import { DatabaseNameTaken, NotTheOwner } from '#features/restore/shared/errors.ts';
+import type { PostgresSource } from '#io/postgres/connection.ts';
+import { quoteIdentifier } from '#io/postgres/quote.ts';
 import {
   isDatabaseEmpty,
   type OpenedDump,
   openDumpForRestore,
   type RestoreOptions,
   restoreOpenedDump,
-} from '../../../../../io/postgres/restore.ts';
-import { replaceDatabaseName } from '../../../../../io/postgres/servers/database-options.ts';
-import {
-  createTargetInUseError,
-  type DatabaseServer,
-  type Renaming,
-} from '../../../../../io/postgres/servers/database-server.ts';
-import type { ToolOptions } from '../../../../../io/postgres/tools.ts';
-import { DatabaseNameTaken, NotTheOwner } from '../../../shared/errors.ts';
+} from '#io/postgres/restore.ts';
+import { replaceDatabaseName } from '#io/postgres/servers/database-options.ts';
+import { createTargetInUseError, type DatabaseServer, type Renaming } from '#io/postgres/servers/database-server.ts';
+import type { ToolOptions } from '#io/postgres/tools.ts';
 
 export type DatabaseTarget = Extract<Target, { kind: 'database' }>;
 type Component = RestorePlan['components'][number];

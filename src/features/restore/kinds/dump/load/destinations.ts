@@ -1,9 +1,9 @@
-import type { RestorePlan } from '../../../../../core/restore/plan.ts';
-import type { PostgresSource } from '../../../../../io/postgres/connection.ts';
-import { type DatabaseServer, openDatabaseServer } from '../../../../../io/postgres/servers/database-server.ts';
-import type { ToolOptions } from '../../../../../io/postgres/tools.ts';
-import { RestoreRunning } from '../../../shared/errors.ts';
-import { assertSameDatabase, getConnectionKey } from '../../../shared/server-address.ts';
+import type { RestorePlan } from '#core/restore/plan.ts';
+import { RestoreRunning } from '#features/restore/shared/errors.ts';
+import { assertSameDatabase, getConnectionKey } from '#features/restore/shared/server-address.ts';
+import type { PostgresSource } from '#io/postgres/connection.ts';
+import { type DatabaseServer, openDatabaseServer } from '#io/postgres/servers/database-server.ts';
+import type { ToolOptions } from '#io/postgres/tools.ts';
 import { queryNextRestoreStep, type TargetDatabase } from './destination.ts';
 
 /** The databases of a plan, with a connection to each of their servers. */

@@ -1,5 +1,5 @@
 import pLimit, { type LimitFunction } from 'p-limit';
-import { chooseJobs } from '../../../../../io/postgres/servers/capacity.ts';
+import { chooseJobs } from '#io/postgres/servers/capacity.ts';
 import type { TargetDatabase } from './destination.ts';
 
 export interface JobOptions {

@@ -1,12 +1,12 @@
-import { isPublicSchema } from '../../../../../io/postgres/dumps/entry-sql.ts';
-import { chooseActingRole, type OpenedDump } from '../../../../../io/postgres/restore.ts';
-import { findLostPermissions, queryNodeRoles } from '../../../../../io/postgres/restores/permissions.ts';
-import { findMissingRoleMembership } from '../../../../../io/postgres/restores/preflight.ts';
-import { chooseDatabaseOwner } from '../../../../../io/postgres/servers/database-server.ts';
-import type { ServerFacts } from '../../../../../io/postgres/servers/facts.ts';
-import type { VerifiedSet } from '../../../../../vault/verify/verified-set.ts';
-import { NodeLockedOut } from '../../../shared/errors.ts';
-import { retryUnread } from '../../../shared/unread.ts';
+import { NodeLockedOut } from '#features/restore/shared/errors.ts';
+import { retryUnread } from '#features/restore/shared/unread.ts';
+import { isPublicSchema } from '#io/postgres/dumps/entry-sql.ts';
+import { chooseActingRole, type OpenedDump } from '#io/postgres/restore.ts';
+import { findLostPermissions, queryNodeRoles } from '#io/postgres/restores/permissions.ts';
+import { findMissingRoleMembership } from '#io/postgres/restores/preflight.ts';
+import { chooseDatabaseOwner } from '#io/postgres/servers/database-server.ts';
+import type { ServerFacts } from '#io/postgres/servers/facts.ts';
+import type { VerifiedSet } from '#vault/verify/verified-set.ts';
 import { queryNextStepOrThrow, type TargetDatabase } from './destination.ts';
 import { ignoreLostData } from './lost-data.ts';
 

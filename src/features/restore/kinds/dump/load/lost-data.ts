@@ -1,6 +1,6 @@
-import { CaptureFailed } from '../../../../../core/sets/receipts.ts';
-import { PostgresToolFailed } from '../../../../../io/postgres/errors.ts';
-import { isDatabaseDropped } from '../../../../../io/postgres/failures.ts';
+import { CaptureFailed } from '#core/sets/receipts.ts';
+import { PostgresToolFailed } from '#io/postgres/errors.ts';
+import { isDatabaseDropped } from '#io/postgres/failures.ts';
 
 /**
  * For `catch`, around a read of the database that a restore replaces. Gives undefined if it is missing, or if its server

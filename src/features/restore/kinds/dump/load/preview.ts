@@ -1,8 +1,8 @@
-import type { RestorePlan } from '../../../../../core/restore/plan.ts';
-import type { TargetState } from '../../../../../core/restore/state.ts';
-import { listUndumpedObjects } from '../../../../../io/postgres/restores/preflight.ts';
-import type { DatabasePreview } from '../../../shared/outcomes.ts';
-import { verifyCurrentSet } from '../../../shared/planned-set.ts';
+import type { RestorePlan } from '#core/restore/plan.ts';
+import type { TargetState } from '#core/restore/state.ts';
+import type { DatabasePreview } from '#features/restore/shared/outcomes.ts';
+import { verifyCurrentSet } from '#features/restore/shared/planned-set.ts';
+import { listUndumpedObjects } from '#io/postgres/restores/preflight.ts';
 import { assertOwnership, queryNextRestoreStep, type TargetDatabase } from './destination.ts';
 import { openDestinations } from './destinations.ts';
 import { assertTargetNotForeignDatabase } from './other-node.ts';

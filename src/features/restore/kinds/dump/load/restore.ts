@@ -1,31 +1,36 @@
-import { LedgerholdError } from '../../../../../core/errors.ts';
-import type { ByteFilter, Clock } from '../../../../../core/ports.ts';
-import { isExtension } from '../../../../../core/restore/left-out.ts';
-import type { RestorePlan } from '../../../../../core/restore/plan.ts';
-import type { LoadProgress } from '../../../../../core/restore/progress.ts';
-import type { Comparison, RowCounts } from '../../../../../core/sets/comparison.ts';
-import { getReadingIfKnown, matchesRecordedReading, type Reading } from '../../../../../core/sets/positions.ts';
-import { DatabaseUnavailable, RowCountDiffers } from '../../../../../io/postgres/errors.ts';
+import { LedgerholdError } from '#core/errors.ts';
+import type { ByteFilter, Clock } from '#core/ports.ts';
+import { isExtension } from '#core/restore/left-out.ts';
+import type { RestorePlan } from '#core/restore/plan.ts';
+import type { LoadProgress } from '#core/restore/progress.ts';
+import type { Comparison, RowCounts } from '#core/sets/comparison.ts';
+import { getReadingIfKnown, matchesRecordedReading, type Reading } from '#core/sets/positions.ts';
+import { FenceMissing, PlanOutdated } from '#features/restore/shared/errors.ts';
+import { openArtifactForRestore } from '#features/restore/shared/open-artifact.ts';
+import type { RestoredDatabase } from '#features/restore/shared/outcomes.ts';
 import {
-  openDumpForRestore,
-  queryDatabaseFacts,
-  type RestoreOptions,
-  restoreOpenedDump,
-} from '../../../../../io/postgres/restore.ts';
-import { listUndumpedObjects } from '../../../../../io/postgres/restores/preflight.ts';
-import type { Renaming } from '../../../../../io/postgres/servers/database-server.ts';
-import { toRecordedPosition } from '../../../../../vault/logs/manifests.ts';
-import type { VerifiedSet, VerifySetOptions } from '../../../../../vault/verify/verified-set.ts';
-import { FenceMissing, PlanOutdated } from '../../../shared/errors.ts';
-import { openArtifactForRestore } from '../../../shared/open-artifact.ts';
-import type { RestoredDatabase } from '../../../shared/outcomes.ts';
-import { acceptsUnproven, assertNotTooOld, type RestorableSet, verifyPlannedSet } from '../../../shared/planned-set.ts';
+  acceptsUnproven,
+  assertNotTooOld,
+  type RestorableSet,
+  verifyPlannedSet,
+} from '#features/restore/shared/planned-set.ts';
 import {
   assertRestoredPositions,
   getAttestedPositions,
   parseReadingOrThrow,
   type RestoredReading,
-} from '../../../shared/reading.ts';
+} from '#features/restore/shared/reading.ts';
+import { DatabaseUnavailable, RowCountDiffers } from '#io/postgres/errors.ts';
+import {
+  openDumpForRestore,
+  queryDatabaseFacts,
+  type RestoreOptions,
+  restoreOpenedDump,
+} from '#io/postgres/restore.ts';
+import { listUndumpedObjects } from '#io/postgres/restores/preflight.ts';
+import type { Renaming } from '#io/postgres/servers/database-server.ts';
+import { toRecordedPosition } from '#vault/logs/manifests.ts';
+import type { VerifiedSet, VerifySetOptions } from '#vault/verify/verified-set.ts';
 import {
   assertNoClients,
   assertOwnership,

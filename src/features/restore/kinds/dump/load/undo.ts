@@ -1,8 +1,8 @@
-import { getRestoreMarkIdentity, type RestorePlan } from '../../../../../core/restore/plan.ts';
-import { parseRestoreMark, type TargetState } from '../../../../../core/restore/state.ts';
-import type { DatabaseServer, Renaming } from '../../../../../io/postgres/servers/database-server.ts';
-import { FenceMissing, PartialUndo } from '../../../shared/errors.ts';
-import type { UndoneDatabase } from '../../../shared/outcomes.ts';
+import { getRestoreMarkIdentity, type RestorePlan } from '#core/restore/plan.ts';
+import { parseRestoreMark, type TargetState } from '#core/restore/state.ts';
+import { FenceMissing, PartialUndo } from '#features/restore/shared/errors.ts';
+import type { UndoneDatabase } from '#features/restore/shared/outcomes.ts';
+import type { DatabaseServer, Renaming } from '#io/postgres/servers/database-server.ts';
 import {
   assertNoClients,
   findLastMarkTime,

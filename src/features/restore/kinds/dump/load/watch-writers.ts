@@ -1,11 +1,7 @@
-import type { Clock } from '../../../../../core/ports.ts';
-import { formatCount } from '../../../../../core/text/format-count.ts';
-import {
-  type DatabaseServer,
-  openDatabaseServer,
-  TargetInUse,
-} from '../../../../../io/postgres/servers/database-server.ts';
-import { pause } from '../../../../../local/timers.ts';
+import type { Clock } from '#core/ports.ts';
+import { formatCount } from '#core/text/format-count.ts';
+import { type DatabaseServer, openDatabaseServer, TargetInUse } from '#io/postgres/servers/database-server.ts';
+import { pause } from '#local/timers.ts';
 import type { TargetDatabase } from './destination.ts';
 
 /** Watches the databases that a restore replaces, until it is disposed of. That never rejects. */

@@ -1,12 +1,12 @@
-import { getRestoreAgeLimit } from '../../../../../config/restore/restore-policy.ts';
-import { formatIsoSeconds } from '../../../../../core/names.ts';
-import { explainTooOld } from '../../../../../core/restore/faults.ts';
-import type { Point } from '../../../../../core/restore/points.ts';
-import { findNewestManifest } from '../../../../../vault/sets/newest.ts';
-import { readStateTimeAtPoint } from '../../../../../vault/sets/recovery-point.ts';
-import { queryOrWarn } from '../../../../backup/warn.ts';
-import type { Context } from '../../../../shared/context.ts';
-import type { ConfiguredPart } from '../../../survey/parts.ts';
+import { getRestoreAgeLimit } from '#config/restore/restore-policy.ts';
+import { formatIsoSeconds } from '#core/names.ts';
+import { explainTooOld } from '#core/restore/faults.ts';
+import type { Point } from '#core/restore/points.ts';
+import { queryOrWarn } from '#features/backup/warn.ts';
+import type { ConfiguredPart } from '#features/restore/survey/parts.ts';
+import type { Context } from '#features/shared/context.ts';
+import { findNewestManifest } from '#vault/sets/newest.ts';
+import { readStateTimeAtPoint } from '#vault/sets/recovery-point.ts';
 
 /**
  * Warns of each database that an archived log restores to a state beyond its node's age limit. A ledger's own limit

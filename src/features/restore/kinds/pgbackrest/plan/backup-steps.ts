@@ -1,9 +1,9 @@
-import type { SetNode } from '../../../../../config/nodes.ts';
-import { getPhysicalBackupId } from '../../../../../core/kinds/kinds.ts';
-import type { RestorePlan } from '../../../../../core/restore/plan.ts';
-import type { LoggedServer } from '../../../../../core/restore/server-steps.ts';
-import type { Manifest } from '../../../../../core/sets/manifest.ts';
-import { findPgBackRestReference } from '../../../../../core/sets/pgbackrest.ts';
+import type { SetNode } from '#config/nodes.ts';
+import { getPhysicalBackupId } from '#core/kinds/kinds.ts';
+import type { RestorePlan } from '#core/restore/plan.ts';
+import type { LoggedServer } from '#core/restore/server-steps.ts';
+import type { Manifest } from '#core/sets/manifest.ts';
+import { findPgBackRestReference } from '#core/sets/pgbackrest.ts';
 import { findPgBackRestConfig } from './servers.ts';
 
 /** The servers that are restored to the end of their pgBackRest backups, and replay no later log. */

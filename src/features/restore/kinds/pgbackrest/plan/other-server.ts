@@ -1,24 +1,24 @@
-import { formatIsoSeconds, formatSetId } from '../../../../../core/names.ts';
-import { listComponentRestores } from '../../../../../core/restore/restore-log.ts';
+import { formatIsoSeconds, formatSetId } from '#core/names.ts';
+import { listComponentRestores } from '#core/restore/restore-log.ts';
 import {
   type ArchivingServer,
   continuesBackup,
   getCreationTime,
   isFilledByRestore,
   precedesBackup,
-} from '../../../../../core/restore/server-lineage.ts';
-import type { Manifest } from '../../../../../core/sets/manifest.ts';
-import { getReadingIfKnown } from '../../../../../core/sets/positions.ts';
-import { EndReceipt } from '../../../../../core/sets/receipts.ts';
-import type { Vault } from '../../../../../core/vault.ts';
-import type { Archive } from '../../../../../io/postgres/wal/archive.ts';
-import type { Stanza } from '../../../../../io/postgres/wal/backrest.ts';
-import { readIfCited } from '../../../../../vault/logs/documents.ts';
-import { readRestoreLog } from '../../../../../vault/sets/backup-guard.ts';
-import { findNewestManifest, readManifestsNewestFirst } from '../../../../../vault/sets/newest.ts';
-import type { Context } from '../../../../shared/context.ts';
-import { readUnlessVaultLost } from '../../../shared/unread.ts';
-import { type ConfiguredPart, listConfiguredDatabasesWithInvariants } from '../../../survey/parts.ts';
+} from '#core/restore/server-lineage.ts';
+import type { Manifest } from '#core/sets/manifest.ts';
+import { getReadingIfKnown } from '#core/sets/positions.ts';
+import { EndReceipt } from '#core/sets/receipts.ts';
+import type { Vault } from '#core/vault.ts';
+import { readUnlessVaultLost } from '#features/restore/shared/unread.ts';
+import { type ConfiguredPart, listConfiguredDatabasesWithInvariants } from '#features/restore/survey/parts.ts';
+import type { Context } from '#features/shared/context.ts';
+import type { Archive } from '#io/postgres/wal/archive.ts';
+import type { Stanza } from '#io/postgres/wal/backrest.ts';
+import { readIfCited } from '#vault/logs/documents.ts';
+import { readRestoreLog } from '#vault/sets/backup-guard.ts';
+import { findNewestManifest, readManifestsNewestFirst } from '#vault/sets/newest.ts';
 import { findPgBackRestConfig, getServerKey } from './servers.ts';
 
 /** Why the archive cannot restore the databases of its stanza: nothing ties its server to their backups. */

@@ -1,6 +1,6 @@
-import type { ComponentConfig } from '../../../../../config/nodes.ts';
-import { type Stanza } from '../../../../../io/postgres/wal/backrest.ts';
-import { splitShellWords } from '../../../../../io/process/shell-words.ts';
+import type { ComponentConfig } from '#config/nodes.ts';
+import { type Stanza } from '#io/postgres/wal/backrest.ts';
+import { splitShellWords } from '#io/process/shell-words.ts';
 
 /** A server whose log pgBackRest archives, as the config names it. */
 export interface ArchivedServer extends Stanza {

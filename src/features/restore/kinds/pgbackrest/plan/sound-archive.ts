@@ -1,15 +1,15 @@
-import { readOrElse } from '../../../../../core/errors.ts';
-import { type Evidence, NO_EVIDENCE } from '../../../../../core/evidence/record.ts';
-import { isInRepository, listData } from '../../../../../core/kinds/kinds.ts';
-import { listRecordedFaults } from '../../../../../core/restore/faults.ts';
-import { formatPgBackRestId } from '../../../../../core/sets/pgbackrest.ts';
-import { type Archive, readArchiveRecoverableSpans } from '../../../../../io/postgres/wal/archive.ts';
-import { type Backrest, createPgBackRestClient, type Stanza } from '../../../../../io/postgres/wal/backrest.ts';
-import { listBackups } from '../../../../../io/postgres/wal/repository.ts';
-import { withoutV8NewSpaceGrowth } from '../../../../../io/system/new-space.ts';
-import { readKeptSetsNewestFirst } from '../../../../../vault/sets/kept.ts';
-import type { Context } from '../../../../shared/context.ts';
-import { loadEvidence } from '../../../../shared/evidence/repository-reads.ts';
+import { readOrElse } from '#core/errors.ts';
+import { type Evidence, NO_EVIDENCE } from '#core/evidence/record.ts';
+import { isInRepository, listData } from '#core/kinds/kinds.ts';
+import { listRecordedFaults } from '#core/restore/faults.ts';
+import { formatPgBackRestId } from '#core/sets/pgbackrest.ts';
+import type { Context } from '#features/shared/context.ts';
+import { loadEvidence } from '#features/shared/evidence/repository-reads.ts';
+import { type Archive, readArchiveRecoverableSpans } from '#io/postgres/wal/archive.ts';
+import { type Backrest, createPgBackRestClient, type Stanza } from '#io/postgres/wal/backrest.ts';
+import { listBackups } from '#io/postgres/wal/repository.ts';
+import { withoutV8NewSpaceGrowth } from '#io/system/new-space.ts';
+import { readKeptSetsNewestFirst } from '#vault/sets/kept.ts';
 
 interface SoundArchiveOptions {
   readonly timeline?: number | undefined;

@@ -1,12 +1,12 @@
 import * as z from 'zod';
-import { hasKind } from '../../../../../core/kinds/kinds.ts';
-import { RDS } from '../../../../../core/kinds/rds.ts';
-import { DEFAULT_COPY_SECONDS } from '../../../../../core/restore/database-copy.ts';
-import { findConfiguredContext, type VaultContext } from '../../../../shared/context.ts';
-import type { Json } from '../../../../shared/json.ts';
-import { UsageError } from '../../../../shared/usage-error.ts';
-import { assertValidSet } from '../../../shared/planned-set.ts';
-import { type ComponentSource, loadSetToRead, warnIfUnverified } from '../../../survey/open-component.ts';
+import { hasKind } from '#core/kinds/kinds.ts';
+import { RDS } from '#core/kinds/rds.ts';
+import { DEFAULT_COPY_SECONDS } from '#core/restore/database-copy.ts';
+import { assertValidSet } from '#features/restore/shared/planned-set.ts';
+import { type ComponentSource, loadSetToRead, warnIfUnverified } from '#features/restore/survey/open-component.ts';
+import { findConfiguredContext, type VaultContext } from '#features/shared/context.ts';
+import type { Json } from '#features/shared/json.ts';
+import { UsageError } from '#features/shared/usage-error.ts';
 import { listDumpCommands } from '../../dump/read-commands.ts';
 import { CreatedCopyJson, createDatabaseCopy } from './create.ts';
 

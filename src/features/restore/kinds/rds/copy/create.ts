@@ -1,26 +1,26 @@
 import { randomBytes } from 'node:crypto';
 import { isDeepStrictEqual } from 'node:util';
 import * as z from 'zod';
-import { catchLedgerholdError, defineError, LedgerholdError } from '../../../../../core/errors.ts';
-import { toInstant } from '../../../../../core/names.ts';
+import { catchLedgerholdError, defineError, LedgerholdError } from '#core/errors.ts';
+import { toInstant } from '#core/names.ts';
 import {
   COPY_TAG,
   type DatabaseCopy,
   getCopyDatabaseName,
   getCopyPrefix,
   hasCopyExpired,
-} from '../../../../../core/restore/database-copy.ts';
-import type { RdsTarget, SnapshotCopies } from '../../../../../core/restore/rds.ts';
-import { addOwnerTags, SnapshotKind } from '../../../../../core/snapshots/snapshots.ts';
-import { sha256 } from '../../../../../io/crypto/digest.ts';
-import { pause } from '../../../../../local/timers.ts';
-import { isCopyRemoved, readOpenCopies, recordDatabaseCopy } from '../../../../../vault/records/database-copies.ts';
-import type { VerifiedSet } from '../../../../../vault/verify/verified-set.ts';
-import { openSigner } from '../../../../shared/config.ts';
-import type { Context } from '../../../../shared/context.ts';
-import type { Json } from '../../../../shared/json.ts';
-import { readCallerName } from '../../../../shared/requests/caller.ts';
-import { getSetRecoveryPoint } from '../../../shared/planned-set.ts';
+} from '#core/restore/database-copy.ts';
+import type { RdsTarget, SnapshotCopies } from '#core/restore/rds.ts';
+import { addOwnerTags, SnapshotKind } from '#core/snapshots/snapshots.ts';
+import { getSetRecoveryPoint } from '#features/restore/shared/planned-set.ts';
+import { openSigner } from '#features/shared/config.ts';
+import type { Context } from '#features/shared/context.ts';
+import type { Json } from '#features/shared/json.ts';
+import { readCallerName } from '#features/shared/requests/caller.ts';
+import { sha256 } from '#io/crypto/digest.ts';
+import { pause } from '#local/timers.ts';
+import { isCopyRemoved, readOpenCopies, recordDatabaseCopy } from '#vault/records/database-copies.ts';
+import type { VerifiedSet } from '#vault/verify/verified-set.ts';
 import { readRdsWindow } from '../plan.ts';
 import { provisionTargets } from '../snapshots.ts';
 import { removeWhenRdsAllows } from './remove.ts';
@@ -96,7 +96,7 @@ export async function createDatabaseCopy(
     targets.push([source.components.join(' and '), { ...target, beside, secret: copy.name }]);
   }
 
-  const rds = (await import('../../../../../aws/snapshots/open.ts')).openSnapshotRestorer(region);
+  const rds = (await import('#aws/snapshots/open.ts')).openSnapshotRestorer(region);
   await restoreDatabases(ctx, { copy, isRecorded: earlier !== undefined, targets, tags, stack, rds });
   return {
     name: copy.name,
@@ -205,7 +205,7 @@ async function recordCopy(ctx: Context, copy: UnsignedCopy): Promise<void> {
 }
 
 async function createOrReadPassword({ copy: { name }, tags, stack: { region } }: CopyWork): Promise<string> {
-  const { createOrReadSecret } = await import('../../../../../aws/secrets/key-secrets.ts');
+  const { createOrReadSecret } = await import('#aws/secrets/key-secrets.ts');
   // Hexadecimal digits need no quoting in an address or a shell.
   return createOrReadSecret(name, randomBytes(20).toString('hex'), region, { ...tags, [COPY_TAG]: name });
 }

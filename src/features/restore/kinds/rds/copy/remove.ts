@@ -1,9 +1,9 @@
-import { findCopyName } from '../../../../../core/restore/copy-names.ts';
-import { CopyNotRemoved } from '../../../../../core/restore/database-copy.ts';
-import { pause } from '../../../../../local/timers.ts';
-import { type ListedCopy, listDatabaseCopies } from '../../../../../vault/records/database-copies.ts';
-import type { Context } from '../../../../shared/context.ts';
-import { UsageError } from '../../../../shared/usage-error.ts';
+import { findCopyName } from '#core/restore/copy-names.ts';
+import { CopyNotRemoved } from '#core/restore/database-copy.ts';
+import type { Context } from '#features/shared/context.ts';
+import { UsageError } from '#features/shared/usage-error.ts';
+import { pause } from '#local/timers.ts';
+import { type ListedCopy, listDatabaseCopies } from '#vault/records/database-copies.ts';
 import { POLL_SECONDS } from '../snapshots.ts';
 import { type CopyStack, openCopyStack } from './stack.ts';
 

@@ -1,20 +1,20 @@
-import { isSetNode } from '../../../../../config/order.ts';
-import { buildIsolatedRestoreTarget } from '../../../../../core/drills/copies.ts';
-import { defineError } from '../../../../../core/errors.ts';
-import { ComponentName, formatIsoSeconds, Instant } from '../../../../../core/names.ts';
-import type { RdsLocation } from '../../../../../core/restore/other-region.ts';
-import { LogMissing, OutsideLog } from '../../../../../core/restore/points.ts';
-import type { RdsTarget } from '../../../../../core/restore/rds.ts';
-import { type SnapshotReference } from '../../../../../core/snapshots/snapshots.ts';
-import { sha256 } from '../../../../../io/crypto/digest.ts';
-import { findSnapshotsRestorableInLocation } from '../../../../../vault/copies/usable-copy.ts';
-import type { StoredManifest } from '../../../../../vault/logs/manifests.ts';
-import { requireNamedOrOnlyNode } from '../../../../shared/config.ts';
-import type { Context } from '../../../../shared/context.ts';
-import { parseRequestTime } from '../../../../shared/requests/request-time.ts';
-import { UsageError } from '../../../../shared/usage-error.ts';
-import type { TransactionLog } from '../../../contracts/logs.ts';
-import { SnapshotGone } from '../../../shared/errors.ts';
+import { isSetNode } from '#config/order.ts';
+import { buildIsolatedRestoreTarget } from '#core/drills/copies.ts';
+import { defineError } from '#core/errors.ts';
+import { ComponentName, formatIsoSeconds, Instant } from '#core/names.ts';
+import type { RdsLocation } from '#core/restore/other-region.ts';
+import { LogMissing, OutsideLog } from '#core/restore/points.ts';
+import type { RdsTarget } from '#core/restore/rds.ts';
+import { type SnapshotReference } from '#core/snapshots/snapshots.ts';
+import type { TransactionLog } from '#features/restore/contracts/logs.ts';
+import { SnapshotGone } from '#features/restore/shared/errors.ts';
+import { requireNamedOrOnlyNode } from '#features/shared/config.ts';
+import type { Context } from '#features/shared/context.ts';
+import { parseRequestTime } from '#features/shared/requests/request-time.ts';
+import { UsageError } from '#features/shared/usage-error.ts';
+import { sha256 } from '#io/crypto/digest.ts';
+import { findSnapshotsRestorableInLocation } from '#vault/copies/usable-copy.ts';
+import type { StoredManifest } from '#vault/logs/manifests.ts';
 import { findRdsComponent, listChoiceNames, parseRdsChoices } from '../choices.ts';
 import { findRdsLog } from '../log.ts';
 
@@ -113,7 +113,7 @@ export async function assertRoomForRecovery(sources: readonly CopySource[], regi
     AllocatedStorage: sum(({ engine, allocatedGibibytes }) => (engine.startsWith('aurora') ? 0 : allocatedGibibytes)),
   };
 
-  const { fetchRdsQuotas } = await import('../../../../../aws/snapshots/open.ts');
+  const { fetchRdsQuotas } = await import('#aws/snapshots/open.ts');
   for (const { AccountQuotaName: name = '', Used = 0, Max = Number.POSITIVE_INFINITY } of await fetchRdsQuotas(
     region,
   )) {
@@ -153,7 +153,7 @@ export async function buildCopyTarget(
     kind: snapshot.kind,
     id: snapshot.source,
   };
-  const { openRestoreNeeds } = await import('../../../../../aws/snapshots/open.ts');
+  const { openRestoreNeeds } = await import('#aws/snapshots/open.ts');
   const { facts, describeGroup } = await openRestoreNeeds(region, kind, id);
   for (const group of securityGroups) {
     if ((await describeGroup('securityGroups', group)).exists === false)

@@ -1,21 +1,21 @@
-import type { AnyNode } from '../../../../../config/nodes.ts';
-import { LedgerholdError } from '../../../../../core/errors.ts';
-import { formatSetId } from '../../../../../core/names.ts';
-import type { ByteFilter } from '../../../../../core/ports.ts';
-import { findComponentRestorePoint, type RestorePlan } from '../../../../../core/restore/plan.ts';
-import type { Manifest } from '../../../../../core/sets/manifest.ts';
-import type { Vault } from '../../../../../core/vault.ts';
+import type { AnyNode } from '#config/nodes.ts';
+import { LedgerholdError } from '#core/errors.ts';
+import { formatSetId } from '#core/names.ts';
+import type { ByteFilter } from '#core/ports.ts';
+import { findComponentRestorePoint, type RestorePlan } from '#core/restore/plan.ts';
+import type { Manifest } from '#core/sets/manifest.ts';
+import type { Vault } from '#core/vault.ts';
+import type { BaseContext, Context } from '#features/shared/context.ts';
+import { openDecryption } from '#features/shared/decryption.ts';
 import {
   findMissingResources,
   formatMissingCreatableResources,
   formatMissingResources,
-} from '../../../../../protocols/canton-users/compare.ts';
-import { parseUsersDocument, type UsersDocument } from '../../../../../protocols/canton-users/document.ts';
-import { readReceipts } from '../../../../../vault/logs/manifests.ts';
-import { readSetRecoveryPoint } from '../../../../../vault/sets/recovery-point.ts';
-import { openDecodedArtifactStream } from '../../../../../vault/transfer/artifact.ts';
-import type { BaseContext, Context } from '../../../../shared/context.ts';
-import { openDecryption } from '../../../../shared/decryption.ts';
+} from '#protocols/canton-users/compare.ts';
+import { parseUsersDocument, type UsersDocument } from '#protocols/canton-users/document.ts';
+import { readReceipts } from '#vault/logs/manifests.ts';
+import { readSetRecoveryPoint } from '#vault/sets/recovery-point.ts';
+import { openDecodedArtifactStream } from '#vault/transfer/artifact.ts';
 import {
   findFirstRestoreTimeAfterCapture,
   findLastUnexpiredCaptureUpToTime,

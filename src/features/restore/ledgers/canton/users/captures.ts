@@ -1,13 +1,13 @@
-import type { Config } from '../../../../../config/schema.ts';
-import { formatSetId } from '../../../../../core/names.ts';
-import type { Manifest } from '../../../../../core/sets/manifest.ts';
-import { getReadingIfKnown } from '../../../../../core/sets/positions.ts';
-import type { Vault } from '../../../../../core/vault.ts';
-import type { Finding } from '../../../../../core/verify/proof.ts';
-import { getManifestKey } from '../../../../../vault/layout/layout.ts';
-import { listManifestSeqs, readManifest, readReceipts, readTombstone } from '../../../../../vault/logs/manifests.ts';
-import { readOrAddFinding } from '../../../../../vault/logs/verify-log.ts';
-import { findNewestRestoreOrUndo, readRestoresNewestFirst } from '../../../../../vault/records/restores.ts';
+import type { Config } from '#config/schema.ts';
+import { formatSetId } from '#core/names.ts';
+import type { Manifest } from '#core/sets/manifest.ts';
+import { getReadingIfKnown } from '#core/sets/positions.ts';
+import type { Vault } from '#core/vault.ts';
+import type { Finding } from '#core/verify/proof.ts';
+import { getManifestKey } from '#vault/layout/layout.ts';
+import { listManifestSeqs, readManifest, readReceipts, readTombstone } from '#vault/logs/manifests.ts';
+import { readOrAddFinding } from '#vault/logs/verify-log.ts';
+import { findNewestRestoreOrUndo, readRestoresNewestFirst } from '#vault/records/restores.ts';
 
 /** A participant’s database in a set. */
 export interface ParticipantState {
