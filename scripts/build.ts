@@ -1,10 +1,11 @@
 import { chmod, readdir, rm } from 'node:fs/promises';
-import { join, resolve } from 'node:path';
+import { join, relative, resolve } from 'node:path';
 import { type BuildOptions, build, type Metafile, type Plugin } from 'esbuild';
 import { QUICK_COMMANDS } from '#cli/fast-start.ts';
 import { listStepNames } from '#lib/bundle-step.ts';
 import { bundleRecoveryLambda, bundleSteps, bundleTaskProgram, COPY_WORKER } from '#lib/bundler.ts';
 import { writeCdkTypes } from './cdk-types.ts';
+import { resolveImport } from './lint/import-paths.ts';
 
 const root = resolve(import.meta.dirname, '..');
 
@@ -85,12 +86,11 @@ const singleCommandPlugin = (commandModule: string): Plugin => ({
   setup({ onResolve, onLoad }) {
     const folder = join(root, 'src/cli');
     const command = join(folder, commandModule);
-    onResolve({ filter: /^\..*\.ts$/ }, ({ importer, kind, path, resolveDir }) => {
+    onResolve({ filter: /^[.#].*\.ts$/ }, ({ importer, kind, path }) => {
       if (kind !== 'dynamic-import') return undefined;
-      const isOtherCommand = importer === join(folder, 'commands.ts') && path !== commandModule;
-      return isOtherCommand
-        ? { path: 'other-command', namespace: 'unused' }
-        : { path: join(resolveDir, path), namespace: 'on-demand' };
+      const target = join(root, resolveImport(relative(root, importer), path) ?? path);
+      const isOtherCommand = importer === join(folder, 'commands.ts') && target !== command;
+      return isOtherCommand ? { path: 'other-command', namespace: 'unused' } : { path: target, namespace: 'on-demand' };
     });
     onLoad({ filter: /./, namespace: 'on-demand' }, ({ path }) => {
       const needed = [join(folder, 'run.ts'), command].map((file) => `import {} from ${JSON.stringify(file)};`);

@@ -1,9 +1,10 @@
 import { execFileSync } from 'node:child_process';
 import { globSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join, relative } from 'node:path';
+import { resolveImport } from './lint/import-paths.ts';
 
 const root = join(import.meta.dirname, '..');
-const RELATIVE_IMPORT = /^(import|export) (type )?\{([^}]*)\} from '(\.[^']*)';$/gm;
+const OWN_IMPORT = /^(import|export) (type )?\{([^}]*)\} from '([.#][^']*)';$/gm;
 
 /** The compiler writes out the result of this type in full, without zod, its brands or a name of ours. */
 const PLAIN = `
@@ -52,7 +53,7 @@ export function writeCdkTypes(): void {
   const files = new Set(['lib/cdk.ts']);
   for (const file of files) {
     const text = simplifyInferredTypes(readText(emitted, toDeclarationFile(file))).replaceAll(
-      RELATIVE_IMPORT,
+      OWN_IMPORT,
       (line, verb) => {
         const imports = listImports(file, line);
         const module = imports[0]?.module ?? '';
@@ -87,9 +88,9 @@ function declareStandIn(imported: Imported, file: string, isExported: boolean): 
 }
 
 const listImports = (file: string, text: string): Imported[] =>
-  [...text.matchAll(RELATIVE_IMPORT)].flatMap(([, , allAreTypes, names = '', path = '']) =>
+  [...text.matchAll(OWN_IMPORT)].flatMap(([, , allAreTypes, names = '', path = '']) =>
     [...names.matchAll(/(type )?(\w+)(?: as (\w+))?/g)].map(([, type, name = '', alias = name]) => ({
-      module: join(dirname(file), path),
+      module: resolveImport(file, path) ?? path,
       name,
       alias,
       isType: (allAreTypes ?? type) !== undefined,

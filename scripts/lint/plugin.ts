@@ -1,5 +1,6 @@
-import { dirname, join, relative } from 'node:path';
+import { relative } from 'node:path';
 import type { RuleTester } from 'oxlint/plugins-dev';
+import { findRequiredSubpath, resolveImport } from './import-paths.ts';
 import { checkImport } from './layers.ts';
 import { noDroppedFailure } from './no-dropped-failure.ts';
 import { noMessageSearch } from './no-message-search.ts';
@@ -11,14 +12,11 @@ const layers: Rule = {
   create(context) {
     const file = relative(context.cwd, context.filename);
     const check = (node: Parameters<typeof context.sourceCode.getRange>[0], name: string, isTypeOnly: boolean) => {
-      const isPackage = !name.startsWith('.');
-      const message = checkImport({
-        file,
-        target: isPackage ? name : join(dirname(file), name),
-        isPackage,
-        isTypeOnly,
-      });
+      const target = resolveImport(file, name);
+      const subpath = findRequiredSubpath(file, name);
+      const message = checkImport({ file, target: target ?? name, isPackage: target === undefined, isTypeOnly });
       if (message !== undefined) context.report({ node, message });
+      else if (subpath !== undefined) context.report({ node, message: `Import it as ${subpath}.` });
     };
     return {
       ImportDeclaration: (node) => check(node, node.source.value, node.importKind === 'type'),
@@ -94,7 +92,7 @@ const noVariantNames: Rule = {
       if ((isName(one) && isText(other)) || (isText(one) && isName(other))) report(node);
     };
     const checkFile = (node: Node, name: string) => {
-      if (VARIANT_FILE.test(relative(context.cwd, join(dirname(context.filename), name)))) report(node);
+      if (VARIANT_FILE.test(resolveImport(relative(context.cwd, context.filename), name) ?? '')) report(node);
     };
     return {
       BinaryExpression: (node) => compare(node, node.left, node.right),

@@ -1,7 +1,7 @@
 import { spawnSync } from 'node:child_process';
 import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { dirname, join, relative, resolve } from 'node:path';
+import { dirname, join, resolve } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 
 const ROOT = resolve(import.meta.dirname, '../..');
@@ -55,7 +55,7 @@ const LAYERS: readonly (readonly [file: string, allowed: readonly string[], forb
 
 /** Other files, and the rule that each line breaks, if any. */
 const SAMPLES: Readonly<Record<string, readonly (readonly [line: string, rule?: string])[]>> = {
-  'src/cli/render/types.ts': [["export type { A } from '../../vault/a.ts';"]],
+  'src/cli/render/types.ts': [["export type { A } from '#vault/a.ts';"]],
   'src/vault/checks/reader.ts': [
     ["import { listSetObjects } from '../sets/open-log.ts';", 'no-backup-listings'],
     ['export const list = (vault: Vault) => [listSetObjects, vault.list("sets/a/runs/")];', 'no-backup-listings'],
@@ -101,6 +101,20 @@ const SAMPLES: Readonly<Record<string, readonly (readonly [line: string, rule?: 
   ],
   'src/core/sets/cycle-a.ts': [["import type { B } from './cycle-b.ts';", 'no-cycle'], ['export type A = B[];']],
   'src/core/sets/cycle-b.ts': [["import type { A } from './cycle-a.ts';", 'no-cycle'], ['export type B = { a: A };']],
+  'src/core/time/cycle-c.ts': [
+    ["import type { D } from '#core/time/cycle-d.ts';", 'no-cycle'],
+    ['export type C = D[];'],
+  ],
+  'src/core/time/cycle-d.ts': [
+    ["import type { C } from '#core/time/cycle-c.ts';", 'no-cycle'],
+    ['export type D = C[];'],
+  ],
+  'src/io/postgres/dumps/ranges/paths.ts': [
+    ["import '../../a.ts';"],
+    ["import '../../../async/a.ts';", 'layers'],
+    ["import '#io/async/b.ts';"],
+  ],
+  'src/io/async/paths.ts': [["import '../../core/a.ts';", 'layers']],
   'src/core/folded.ts': [
     ['export const object = { ...{ a: 1, b: 2 }, c: 3 };', 'no-folding'],
     ['export const array = [...[1, 2], 3];', 'no-folding'],
@@ -111,7 +125,7 @@ const SAMPLES: Readonly<Record<string, readonly (readonly [line: string, rule?: 
   'src/features/restore/run/generic.ts': [
     ["import '../kinds/kinds.ts';"],
     ["import '../kinds/rds/steps.ts';", 'no-variant-names'],
-    ["import '../../../core/kinds/dump.ts';", 'no-variant-names'],
+    ["import '#core/kinds/dump.ts';", 'no-variant-names'],
     ["export const lazy = import('../ledgers/lightning/steps.ts');", 'no-variant-names'],
     ["export const a = part.target?.kind === 'rds';", 'no-variant-names'],
     ["export const b = ['canton'].includes(plan.protocol);", 'no-variant-names'],
@@ -129,7 +143,7 @@ const SAMPLES: Readonly<Record<string, readonly (readonly [line: string, rule?: 
     ["export type { B } from '../../status/b.ts';", 'layers'],
   ],
   'src/core/text/types.ts': [["export type { A } from '../sets/a.ts';", 'layers']],
-  'src/features/restore/drill/drill-on-aws.ts': [["import '../../../core/kinds/rds.ts';", 'no-variant-names']],
+  'src/features/restore/drill/drill-on-aws.ts': [["import '#core/kinds/rds.ts';", 'no-variant-names']],
   'src/features/restore/kinds/rds/own.ts': [["export const a = target.kind === 'rds';"]],
   'test/match.ts': [
     ['expect(error).toMatchObject({ cause: { message: /older/ } });', 'no-regex-in-match-object'],
@@ -174,7 +188,7 @@ describe('lint', () => {
     }
     for (const [file, allowed, forbidden] of LAYERS) {
       const specifiers = [...allowed, ...forbidden].map((target) =>
-        target.endsWith('.ts') ? `./${relative(dirname(file), target)}` : target,
+        target.endsWith('.ts') ? `#${target.replace(/^src\//, '')}` : target,
       );
       const lazy = `export const lazy = import('${specifiers.at(-1)}');`;
       writeLines(file, [...specifiers.map((specifier) => `export * from '${specifier}';`), lazy]);
