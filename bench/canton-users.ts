@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import type { Artifact } from '#core/sets/receipts.ts';
 import { createGuardedHttp } from '#io/http/http.ts';
 import { createOriginAllowlist } from '#io/http/http-guard.ts';
-import { captureUsers } from '#protocols/canton-users/capture.ts';
+import { captureUsers } from '#protocols/canton/canton-users/capture.ts';
 import type { BenchResult } from './result.ts';
 import { chooseSize } from './support/size.ts';
 

@@ -22,5 +22,5 @@ if (toNumber(process.versions.node) < toNumber(engines.node.replace('>=', ''))) 
 // cost each more than 10 MB. Set before the import, because loading modules is enough work to start both.
 // Incremental marking lets garbage pile up while a large change is parsed, and a heap this small is marked in 5 ms.
 setFlagsFromString('--no-opt --semi-space-growth-factor=1 --no-incremental-marking');
-const { main } = await import('#features/lightning/plugin/main.ts');
+const { main } = await import('#ledgers/lightning/replication/plugin/main.ts');
 process.exit(await main(process.argv.slice(2)));

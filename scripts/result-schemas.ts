@@ -15,20 +15,7 @@ export { MaintenanceJson as MaintenanceResult } from '#features/backup/maintenan
 export { SetBackupJson as SetBackupResult } from '#features/backup/sets/json.ts';
 export { AssessedPlanJson as AssessedPlanResult } from '#features/checks/restore-plan.ts';
 export { DoctorJson as DoctorResult } from '#features/doctor/json.ts';
-export {
-  RotationBeginJson as RotationBeginResult,
-  RotationStatusJson as RotationStatusResult,
-} from '#features/keys/json.ts';
 export { SigningKeyJson as SigningKeyResult } from '#features/keys/rotate-signing-key.ts';
-export {
-  DatabaseRestoreJson as DatabaseRestoreResult,
-  PluginSetupJson as PluginSetupResult,
-  ReplicaHealthJson as ReplicaHealthResult,
-  ShipJson as ShipResult,
-  SnapshotJson as SnapshotResult,
-  StartCheckJson as StartCheckResult,
-} from '#features/lightning/use-cases/json.ts';
-export { RecordsJson as RecordsResult } from '#features/lightning/use-cases/records.ts';
 export { OwnFiles as OwnFilesResult, OwnStatus as OwnStatusResult } from '#features/members/client/member.ts';
 export {
   DeliverJson as DeliverResult,
@@ -53,12 +40,7 @@ export { DrillJson as DrillResult } from '#features/restore/drill/json.ts';
 export { FailoverJson as FailoverResult } from '#features/restore/failover/json.ts';
 export { ExtractJson as ExtractResult } from '#features/restore/kinds/file/extract.ts';
 export { RestoreCopyJson as RestoreCopyResult } from '#features/restore/kinds/rds/copy/copy.ts';
-export { DeduplicationJson as DeduplicationResult } from '#features/restore/ledgers/canton/await-dedup.ts';
-export { RestoredUsersJson as RestoredUsersResult } from '#features/restore/ledgers/canton/users.ts';
-export { ChainCheckJson as ChainCheckResult } from '#features/restore/ledgers/chain/check.ts';
-export { RestoredKeyJson as RestoredKeyResult } from '#features/restore/ledgers/chain/restore-key.ts';
 export { ApprovalJson as ApprovalResult } from '#features/restore/plan/approve.ts';
-export { AcceptNoPruningJson as AcceptNoPruningResult } from '#features/restore/records/accept-no-pruning.ts';
 export { AcceptRollbackJson as AcceptRollbackResult } from '#features/restore/records/accept-rollback.ts';
 export { RestoreCheckJson as RestoreCheckResult } from '#features/restore/run/check-json.ts';
 export {
@@ -74,7 +56,6 @@ export { RecoveryWorkflowJson as RecoveryWorkflowResult } from '#features/restor
 export { ServeJson as ServeResult } from '#features/serve/json.ts';
 export { NotifyTestJson as NotifyTestResult } from '#features/serve/notifications/send-test.ts';
 export { NewAwsConfigJson as NewAwsConfigResult } from '#features/setup/create-aws-config.ts';
-export { ChartProjectJson as ChartProjectResult } from '#features/setup/create-chart-project.ts';
 export { WorkingConfigJson as WorkingConfigResult } from '#features/setup/create-working-config.ts';
 export {
   AdoptedResourcesJson as AdoptedResourcesResult,
@@ -102,7 +83,25 @@ export {
 export { VerifyJson as VerifyResult } from '#features/verify/backups-json.ts';
 export { ChainFilesJson as ChainFilesResult } from '#features/verify/chain-files-json.ts';
 export { DumpsJson as DumpsResult } from '#features/verify/dumps-json.ts';
-export { SyncStandbyJson as SyncStandbyResult } from '#protocols/multichain/fence/json.ts';
+export { AcceptNoPruningJson as AcceptNoPruningResult } from '#ledgers/canton/restore/accept-no-pruning.ts';
+export { DeduplicationJson as DeduplicationResult } from '#ledgers/canton/restore/await-dedup.ts';
+export { RestoredUsersJson as RestoredUsersResult } from '#ledgers/canton/restore/users.ts';
+export {
+  RotationBeginJson as RotationBeginResult,
+  RotationStatusJson as RotationStatusResult,
+} from '#ledgers/canton/rotation/json.ts';
+export { ChartProjectJson as ChartProjectResult } from '#ledgers/canton/setup/create-chart-project.ts';
+export { ChainCheckJson as ChainCheckResult } from '#ledgers/ethereum/restore/check.ts';
+export { RestoredKeyJson as RestoredKeyResult } from '#ledgers/ethereum/restore/restore-key.ts';
+export {
+  DatabaseRestoreJson as DatabaseRestoreResult,
+  PluginSetupJson as PluginSetupResult,
+  ReplicaHealthJson as ReplicaHealthResult,
+  ShipJson as ShipResult,
+  SnapshotJson as SnapshotResult,
+  StartCheckJson as StartCheckResult,
+} from '#ledgers/lightning/replication/use-cases/json.ts';
+export { RecordsJson as RecordsResult } from '#ledgers/lightning/replication/use-cases/records.ts';
 export {
   DataSnapshotJson as DataSnapshotResult,
   DeriveIdentitiesJson as DeriveIdentitiesResult,
@@ -110,4 +109,5 @@ export {
   RecoverJson as RecoverResult,
   RemoveSnapshotJson as RemoveSnapshotResult,
   RollForwardJson as RollForwardResult,
-} from '#protocols/splice/disaster/json.ts';
+} from '#protocols/canton/splice/disaster/json.ts';
+export { SyncStandbyJson as SyncStandbyResult } from '#protocols/multichain/fence/json.ts';

@@ -1,10 +1,10 @@
 import { closeSync, mkdirSync, mkdtempSync, openSync, rmSync, writeSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { getLogPath } from '#features/lightning/log/files.ts';
-import { encodeRecord, RECORD } from '#features/lightning/log/record.ts';
-import type { Write } from '#features/lightning/ports.ts';
-import { packStatements } from '#features/lightning/statements.ts';
+import { getLogPath } from '#ledgers/lightning/replication/log/files.ts';
+import { encodeRecord, RECORD } from '#ledgers/lightning/replication/log/record.ts';
+import type { Write } from '#ledgers/lightning/replication/ports.ts';
+import { packStatements } from '#ledgers/lightning/replication/statements.ts';
 import type { BenchResult } from '../result.ts';
 import { computePercentile, startReplica } from '../support/lightning.ts';
 import { chooseSize } from '../support/size.ts';

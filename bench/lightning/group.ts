@@ -1,7 +1,7 @@
 import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import type { Replica } from '#features/lightning/connect.ts';
+import type { Replica } from '#ledgers/lightning/replication/connect.ts';
 import type { BenchResult } from '../result.ts';
 import { buildKilobyteWrite, startReplica } from '../support/lightning.ts';
 import { computeMedian, measureInterleaved, measureSeconds } from '../support/rounds.ts';

@@ -3,11 +3,11 @@ import { closeSync, fsyncSync, mkdirSync, mkdtempSync, openSync, rmSync, writeFi
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
-import { getLogPath, listLogFiles } from '#features/lightning/log/files.ts';
-import { FAST_PRAGMAS, rebuildDatabase } from '#features/lightning/log/rebuild.ts';
-import { encodeRecord, RECORD } from '#features/lightning/log/record.ts';
-import type { Write } from '#features/lightning/ports.ts';
-import { areAllStatementsPragmas, packStatements } from '#features/lightning/statements.ts';
+import { getLogPath, listLogFiles } from '#ledgers/lightning/replication/log/files.ts';
+import { FAST_PRAGMAS, rebuildDatabase } from '#ledgers/lightning/replication/log/rebuild.ts';
+import { encodeRecord, RECORD } from '#ledgers/lightning/replication/log/record.ts';
+import type { Write } from '#ledgers/lightning/replication/ports.ts';
+import { areAllStatementsPragmas, packStatements } from '#ledgers/lightning/replication/statements.ts';
 import type { BenchResult } from '../result.ts';
 import { buildKilobyteWrite } from '../support/lightning.ts';
 import { computeMedian, measureInterleaved, measureSeconds } from '../support/rounds.ts';

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { CreateBucketCommand } from '@aws-sdk/client-s3';
 import { createS3Client } from '#aws/s3/client.ts';
 import { createS3Vault } from '#aws/s3/vault.ts';
-import { MachinesFixture } from '#test/features/lightning/vault/fixture.ts';
+import { MachinesFixture } from '#test/ledgers/lightning/replication/vault/fixture.ts';
 import { findVersitygw, startVersitygw } from '#test/support/emulators/versitygw.ts';
 import type { BenchResult } from '../result.ts';
 import { buildKilobyteWrite, computePercentile } from '../support/lightning.ts';

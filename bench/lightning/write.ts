@@ -4,7 +4,7 @@ import { connect } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { deflateSync } from 'node:zlib';
-import { packStatements } from '#features/lightning/statements.ts';
+import { packStatements } from '#ledgers/lightning/replication/statements.ts';
 import type { BenchResult } from '../result.ts';
 import { buildKilobyteWrite, computePercentile, startChild, startReplica } from '../support/lightning.ts';
 import { chooseSize } from '../support/size.ts';

@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import { openSync, writeSync } from 'node:fs';
 import { type AddressInfo, createServer } from 'node:net';
 import { join } from 'node:path';
-import { serveReplica } from '#features/lightning/replica/server.ts';
+import { serveReplica } from '#ledgers/lightning/replication/replica/server.ts';
 
 /** The server that this child process runs for the Core Lightning benchmarks. */
 export type ChildTask =

@@ -1,9 +1,9 @@
 import { fork } from 'node:child_process';
 import { once } from 'node:events';
 import { join } from 'node:path';
-import { connectReplica, type Replica } from '#features/lightning/connect.ts';
-import { computePublicKeyPin, generatePrivateKey } from '#features/lightning/identity.ts';
-import type { Write } from '#features/lightning/ports.ts';
+import { connectReplica, type Replica } from '#ledgers/lightning/replication/connect.ts';
+import { computePublicKeyPin, generatePrivateKey } from '#ledgers/lightning/replication/identity.ts';
+import type { Write } from '#ledgers/lightning/replication/ports.ts';
 import type { ChildTask } from './lightning-child.ts';
 
 /** Starts a replica in a child process. The result opens connections to it, and kills it when disposed. */

@@ -13,9 +13,9 @@ import type { InputOf, OutputOf } from '#core/step.ts';
 import { sha256 } from '#io/crypto/digest.ts';
 import type { LoginTarget } from '#io/postgres/connection.ts';
 import { buildDatabaseUrl } from '#io/postgres/rds-url.ts';
+import { fetchAppStatus } from '#protocols/canton/splice/app-status.ts';
 import type { Calls } from '#protocols/contracts/fetched.ts';
 import { createDirectReader } from '#protocols/readers/database-reader.ts';
-import { fetchAppStatus } from '#protocols/splice/app-status.ts';
 import { getProtocol } from '#protocols/step-protocols.ts';
 import type { probe } from './contract.ts';
 

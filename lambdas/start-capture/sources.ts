@@ -26,9 +26,9 @@ import {
 } from '#core/sets/identities-secret.ts';
 import type { Captured } from '#core/sets/receipts.ts';
 import { toRdsRef } from '#core/snapshots/snapshots.ts';
-import { addAppStatus } from '#protocols/splice/app-status.ts';
-import { captureIdentities, getIdentitiesEndpoint } from '#protocols/splice/identities.ts';
-import { fetchScanFacts } from '#protocols/splice/scan.ts';
+import { addAppStatus } from '#protocols/canton/splice/app-status.ts';
+import { captureIdentities, getIdentitiesEndpoint } from '#protocols/canton/splice/identities.ts';
+import { fetchScanFacts } from '#protocols/canton/splice/scan.ts';
 import { storeAbsentIdentitiesMarker } from '#vault/sets/absent-identities.ts';
 import type { CaptureDeps } from './deps.ts';
 import { captureComponentOverHttp } from './fetched.ts';

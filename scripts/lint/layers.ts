@@ -65,7 +65,7 @@ const LAYERS: readonly Layer[] = [
   },
   // The plugin runs next to lightningd on small machines, so it loads little.
   {
-    files: 'src/features/lightning/{log,plugin,replica,restore,vault}/**',
+    files: 'src/ledgers/lightning/replication/{log,plugin,replica,restore,vault}/**',
     imports: [...IO, ...selectFolders('vault', 'features/lightning')],
     allowsPackage: isOrdinary,
   },

@@ -97,7 +97,7 @@ export const COMMAND_GROUPS: Readonly<Record<string, readonly CommandEntry[]>> =
     entry(
       'accept-no-pruning',
       'end the warning about a participant whose pruning a recovery suspended',
-      () => import('./commands/restore/accept-no-pruning.ts'),
+      () => import('./ledgers/canton/accept-no-pruning.ts'),
     ),
     entry(
       'keys',
@@ -137,7 +137,7 @@ export const COMMAND_GROUPS: Readonly<Record<string, readonly CommandEntry[]>> =
     entry(
       'rotation',
       'check that a Canton or Splice node’s new key is backed up before its old key is revoked',
-      () => import('./commands/rotation.ts'),
+      () => import('./ledgers/canton/rotation.ts'),
     ),
     ...Object.entries(ledgers).map(([name, { title, commands }]) =>
       entry(name, `commands for ${title}: ${commands.join(', ')}`, () => import('./commands/ledger-commands.ts')),
@@ -145,7 +145,7 @@ export const COMMAND_GROUPS: Readonly<Record<string, readonly CommandEntry[]>> =
     entry(
       'lightning',
       'replicate and restore the database of a Core Lightning node',
-      () => import('./commands/lightning/lightning.ts'),
+      () => import('./ledgers/lightning/lightning.ts'),
     ),
   ],
 };

@@ -6,7 +6,7 @@ import { captureDatabase } from '#features/backup/capture/database-capture.ts';
 import { noEncryption } from '#io/crypto/no-encryption.ts';
 import { summarizeDump } from '#io/postgres/dumps/reader.ts';
 import type { ThrowawayPostgres } from '#io/postgres/servers/server.ts';
-import { tessera } from '#protocols/tessera/tessera.ts';
+import { tessera } from '#protocols/ethereum/tessera/tessera.ts';
 import { getAttemptPrefix, getChainFileKey } from '#vault/layout/layout.ts';
 import { openDecodedArtifactStream } from '#vault/transfer/artifact.ts';
 import { MemoryVault } from '../fakes/memory-vault.ts';

@@ -13,7 +13,7 @@ import { buildToyChain } from '../support/chain/toy-chain.ts';
 import { buildBranch } from '../support/chain/toy-network.ts';
 import { runCli } from '../support/cli/cli.ts';
 import { runJson } from '../support/cli/fixture.ts';
-import { password, startNodeWithAllKeys } from '../support/multichain.ts';
+import { password, startNodeWithAllKeys } from '../support/multichain/multichain.ts';
 
 // Two backups of a MultiChain node and one of a chain, in two buckets that also demand the encryption header.
 

@@ -9,7 +9,7 @@ import { type MockMultiChainNode, startNode } from '../fakes/multichain/node.ts'
 import { startChainCli } from '../support/chain/cli.ts';
 import { runJson } from '../support/cli/fixture.ts';
 import { listFilesRecursively } from '../support/cli/vault-state.ts';
-import { password, startNodeWithAllKeys } from '../support/multichain.ts';
+import { password, startNodeWithAllKeys } from '../support/multichain/multichain.ts';
 
 const { identity, recipient } = await generateAgeIdentity();
 

@@ -4,8 +4,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { expect, test } from '@jest/globals';
-import { buildNextEncryptedEntry } from '#features/lightning/vault/log.ts';
 import { createAgeEncryption, generateAgeIdentity } from '#io/crypto/age.ts';
+import { buildNextEncryptedEntry } from '#ledgers/lightning/replication/vault/log.ts';
 import { createKeyFileSigner, generateSigningKeyFile } from '#local/keys/key-file-signer.ts';
 import { MemoryVault } from '../fakes/memory-vault.ts';
 

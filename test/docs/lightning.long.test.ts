@@ -19,7 +19,7 @@ import { deriveNodeId } from '#protocols/lightning/secret.ts';
 import { ModelNode } from '../fakes/lightning/node.ts';
 import { DISK_FOLDER, MEMORY_FOLDER, OtherDisk } from '../fakes/lightning/other-disk.ts';
 import { readCodeBlocks, startGuide } from '../support/guide.ts';
-import { startLightningRpc } from '../support/lightning-rpc.ts';
+import { startLightningRpc } from '../support/lightning/lightning-rpc.ts';
 
 const ROOT = join(import.meta.dirname, '../..');
 

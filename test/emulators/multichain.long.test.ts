@@ -22,7 +22,7 @@ import { verifyBucketVault } from '../support/emulators/deployed-vault.ts';
 import { describeWithEmulator } from '../support/emulators/emulator.ts';
 import { ACCOUNT, type Ministack, REGION } from '../support/emulators/ministack.ts';
 import { removeStacks, runLedgerhold } from '../support/emulators/operator.ts';
-import { password, startNodeWithAllKeys } from '../support/multichain.ts';
+import { password, startNodeWithAllKeys } from '../support/multichain/multichain.ts';
 import { testInLongRun } from '../support/seeds.ts';
 
 const chain = makeNetwork(60);

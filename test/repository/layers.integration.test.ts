@@ -30,7 +30,11 @@ const LAYERS: readonly (readonly [file: string, allowed: readonly string[], forb
   ],
   ['src/features/restore/unlisted/x.ts', [], ['src/core/a.ts']],
   ['src/features/backup/runtime/backup.ts', ['lambdas/step/run.ts'], ['lambdas/step/handler.ts']],
-  ['src/features/lightning/plugin/x.ts', ['src/vault/a.ts'], ['src/protocols/a.ts', 'src/features/shared/a.ts']],
+  [
+    'src/ledgers/lightning/replication/plugin/x.ts',
+    ['src/vault/a.ts'],
+    ['src/protocols/a.ts', 'src/features/shared/a.ts'],
+  ],
   [
     'src/cli/commands/x.ts',
     ['src/features/serve/a.ts', 'src/core/a.ts', 'commander'],

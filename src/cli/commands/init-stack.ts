@@ -1,9 +1,9 @@
 import * as z from 'zod';
 import { findRetainedProp } from '#features/setup/adopt-retained.ts';
 import { RecoveryPageJson, RetainedJson } from '#features/setup/json.ts';
-import { readInstallations } from '#features/setup/splice-installations.ts';
 import { writeRecoveryPage } from '#features/setup/write-page.ts';
 import type { PageSource } from '#features/shared/advice/recovery-page.ts';
+import { readInstallations } from '#ledgers/canton/setup/splice-installations.ts';
 import type { CliContext, CommandResult } from '../command.ts';
 import { loadContext } from '../context.ts';
 import { formatPythonValue } from '../render/setup.ts';

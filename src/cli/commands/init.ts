@@ -3,7 +3,6 @@ import { type Command, Option } from 'commander';
 import { quoteShellPath } from '#core/text/shell-quote.ts';
 import { writeRetainedResourcesIntoConfig } from '#features/setup/adopt-retained.ts';
 import { NewAwsConfigJson, writeAwsProject } from '#features/setup/create-aws-config.ts';
-import { ChartProjectJson, createChartProject } from '#features/setup/create-chart-project.ts';
 import { PROTOCOLS_WITH_EXAMPLE, toNewConfigJson, writeExampleProject } from '#features/setup/create-config.ts';
 import {
   createWorkingConfig,
@@ -20,11 +19,12 @@ import {
   TakeOverJson,
 } from '#features/setup/json.ts';
 import { type RecoverRequest, recoverConfig } from '#features/setup/recover-config.ts';
-import { readInstallations } from '#features/setup/splice-installations.ts';
 import { takeOverForConstruct, takeOverSecondVault } from '#features/setup/take-over.ts';
 import { formatRecoveryPage } from '#features/shared/advice/recovery-page.ts';
 import { detectSetup } from '#features/shared/advice/setup.ts';
 import { refuseOptions, UsageError } from '#features/shared/usage-error.ts';
+import { ChartProjectJson, createChartProject } from '#ledgers/canton/setup/create-chart-project.ts';
+import { readInstallations } from '#ledgers/canton/setup/splice-installations.ts';
 import { createBaseContext } from '../base-context.ts';
 import type { CliContext, CommandResult, HandlerFactory } from '../command.ts';
 import { loadContext } from '../context.ts';

@@ -1,10 +1,10 @@
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { ignoreError } from '#core/errors.ts';
-import { requireClientBinary } from '#features/restore/ledgers/chain/client.ts';
-import { ClientMissing } from '#features/restore/ledgers/chain/errors.ts';
 import { startProgram } from '#io/process/program.ts';
 import { findHomeFolder } from '#io/system/user.ts';
+import { requireClientBinary } from '#ledgers/ethereum/restore/client.ts';
+import { ClientMissing } from '#ledgers/ethereum/restore/errors.ts';
 import type { CliContext } from '../command.ts';
 
 /** The path of a suitable geth: on PATH, or installed by `scripts/install-geth.sh`. */

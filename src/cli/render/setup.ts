@@ -3,16 +3,16 @@ import { formatCount } from '#core/text/format-count.ts';
 import { quoteShellPath } from '#core/text/shell-quote.ts';
 import type { AdoptedResources } from '#features/setup/adopt-retained.ts';
 import type { NewAwsConfig } from '#features/setup/create-aws-config.ts';
-import type { ChartProject } from '#features/setup/create-chart-project.ts';
 import type { NewConfig } from '#features/setup/create-config.ts';
 import type { WorkingConfig } from '#features/setup/create-working-config.ts';
-import { OWN_SECRET } from '#features/setup/discover/namespace.ts';
 import { FIRST_WITH_ICU, type PostgresInstall } from '#features/setup/install-postgres.ts';
 import type { RecoveredConfig } from '#features/setup/recover-config.ts';
 import type { TakeOver } from '#features/setup/take-over.ts';
 import type { BaseContext } from '#features/shared/context.ts';
 import { formatTable } from '#features/shared/format.ts';
 import { PACKAGE_ROOT } from '#features/shared/system/package-root.ts';
+import type { ChartProject } from '#ledgers/canton/setup/create-chart-project.ts';
+import { OWN_SECRET } from '#ledgers/canton/setup/namespace.ts';
 
 const KEY_PURPOSES: Readonly<Record<string, string>> = {
   'signing-key.pem': 'signs backups. Keep it on this machine only',

@@ -6,6 +6,7 @@ import type { PendingSnapshot, VolumeSnapshotContext } from '#core/sets/volumes.
 import { SourceUnusable } from '#core/snapshots/rds.ts';
 import { type PostgresSource, parseConnection } from '#io/postgres/connection.ts';
 import { openSession } from '#io/postgres/sessions/session.ts';
+import { CannotStop, findUnstoppableComponent } from '#ledgers/canton/backup/unstoppable.ts';
 import { createValidatingPositionReader } from '#protocols/readers/position-reader.ts';
 import { getSetLedger } from '#protocols/registry.ts';
 import type { LoadedConfig } from '../shared/config.ts';
@@ -18,7 +19,6 @@ import { withServiceStopped } from './capture/halts.ts';
 import { type QuietDatabase, type QuietMoment, snapshotWhileWritersStopped } from './capture/quiesce.ts';
 import { createHaltPorts, WRITERS } from './halted-nodes.ts';
 import { listSnapshotSources, type SnapshotSource } from './snapshot-sources.ts';
-import { CannotStop, findUnstoppableComponent } from './unstoppable.ts';
 import { snapshotVolumes } from './volumes/snapshots.ts';
 
 /** Snapshots by component: of RDS servers, and of the volumes that the config names. */

@@ -12,6 +12,9 @@ import { normalizeServerUrl } from '#core/parsing/normalize-url.ts';
 import { isInstallable } from '#io/postgres/packages/select.ts';
 import { formatInstallRemedy, listToolFolders } from '#io/postgres/tool-folder.ts';
 import { readTextFile } from '#io/system/text-file.ts';
+import { discoverCanton } from '#ledgers/canton/setup/canton.ts';
+import { discoverChain } from '#ledgers/ethereum/setup/chain.ts';
+import { isComposeProject } from '#ledgers/ethereum/setup/chain-service.ts';
 import { FORMAT_KEY } from '#vault/layout/layout.ts';
 import type { Json } from '../shared/json.ts';
 import { FileExists, FileNotWritten } from '../shared/system/new-file.ts';
@@ -28,9 +31,6 @@ import {
   writeProjectFiles,
 } from './create-config.ts';
 import { writeIfAbsent } from './create-keys.ts';
-import { discoverCanton } from './discover/canton.ts';
-import { discoverChain } from './discover/chain.ts';
-import { isComposeProject } from './discover/chain-service.ts';
 import { type Discovery, type DiscoveryContext, type DiscoveryRequest, SECRETS_FOLDER } from './discover/discovery.ts';
 import { discoverFolder, hasNodeFolder } from './discover/folder.ts';
 import { installPostgres } from './install-postgres.ts';

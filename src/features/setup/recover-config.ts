@@ -13,6 +13,7 @@ import { defineError, LedgerholdError, readOrElse } from '#core/errors.ts';
 import { isSameVault, type Vault } from '#core/vault.ts';
 import { mapConcurrent } from '#io/async/map-concurrent.ts';
 import { memoize } from '#io/async/memoize.ts';
+import { readBackedUpInstallations } from '#ledgers/canton/setup/splice-installations.ts';
 import { getSetLedger } from '#protocols/registry.ts';
 import { getBucketSettings, withBucketSettings } from '#stores/kinds.ts';
 import { listNestedVaultPrefixes } from '#vault/files/uncited.ts';
@@ -46,7 +47,6 @@ import type { RecoveredConfigJson } from './json.ts';
 import { isRenamedConfig } from './renamed-config.ts';
 import { reviewStoredConfig } from './review-config.ts';
 import { listVaultFolders, writeServiceUnit } from './service-unit.ts';
-import { readBackedUpInstallations } from './splice-installations.ts';
 import { writeRecoveryPage } from './write-page.ts';
 
 /** No key that the user gave verifies the vault's config. */

@@ -4,8 +4,8 @@ import { mapConcurrent } from '#io/async/map-concurrent.ts';
 import { summarizeDumpFile } from '#io/postgres/dumps/dump-file.ts';
 import type { DumpSummaryAndFacts } from '#io/postgres/dumps/reading.ts';
 import { canton } from '#protocols/canton/canton.ts';
+import { splice } from '#protocols/canton/splice/splice.ts';
 import type { Protocol } from '#protocols/protocol.ts';
-import { splice } from '#protocols/splice/splice.ts';
 import type { BaseContext } from '../shared/context.ts';
 import { toErrorCode } from '../shared/errors/error-code.ts';
 import {

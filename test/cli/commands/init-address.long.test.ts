@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { expect, test } from '@jest/globals';
 import { APP_DATABASE, PARTICIPANT_DATABASE } from '#cli/demo/network/engines.ts';
 import { startValidatorEndpoint } from '#cli/demo/network/validator-endpoint.ts';
-import { findDatabases } from '#features/setup/discover/databases.ts';
+import { findDatabases } from '#ledgers/canton/setup/databases.ts';
 import {
   createTempFolder,
   describeWithGeth,

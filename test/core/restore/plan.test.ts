@@ -14,7 +14,7 @@ import {
 } from '#core/restore/plan.ts';
 import { Manifest } from '#core/sets/manifest.ts';
 import { Artifact } from '#core/sets/receipts.ts';
-import { splice } from '#protocols/splice/splice.ts';
+import { splice } from '#protocols/canton/splice/splice.ts';
 
 const digest = (bytes: Uint8Array) => Sha256.parse(createHash('sha256').update(bytes).digest('hex'));
 const ZERO = Sha256.parse('0'.repeat(64));

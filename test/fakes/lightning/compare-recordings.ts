@@ -4,8 +4,12 @@ import { join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 import { PassThrough } from 'node:stream';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
-import { createMessageSplitter, parseMessage, serializeMessage } from '#features/lightning/plugin/messages.ts';
-import type { Worker } from '#features/lightning/plugin/supervisor.ts';
+import {
+  createMessageSplitter,
+  parseMessage,
+  serializeMessage,
+} from '#ledgers/lightning/replication/plugin/messages.ts';
+import type { Worker } from '#ledgers/lightning/replication/plugin/supervisor.ts';
 import { dumpDatabaseContents } from './contents.ts';
 import { ModelNode } from './node.ts';
 import {

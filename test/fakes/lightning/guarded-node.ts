@@ -1,9 +1,9 @@
 import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { connectReplica } from '#features/lightning/connect.ts';
-import { computePublicKeyPin, generatePrivateKey } from '#features/lightning/identity.ts';
-import { type PluginSettings, readSettings, writeSettings } from '#features/lightning/plugin/settings.ts';
+import { connectReplica } from '#ledgers/lightning/replication/connect.ts';
+import { computePublicKeyPin, generatePrivateKey } from '#ledgers/lightning/replication/identity.ts';
+import { type PluginSettings, readSettings, writeSettings } from '#ledgers/lightning/replication/plugin/settings.ts';
 import { ModelNode } from './node.ts';
 import { OtherDisk } from './other-disk.ts';
 import { type PluginProcess, startPlugin } from './plugin-process.ts';

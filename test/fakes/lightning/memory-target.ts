@@ -1,7 +1,7 @@
-import { TargetAway, WriteRefused } from '#features/lightning/errors.ts';
-import { classifyWrite, type LogHead } from '#features/lightning/log/decide.ts';
-import type { AnyWrite, NodeReport, Write, WriteTarget } from '#features/lightning/ports.ts';
-import { packWrite, unpackStatements } from '#features/lightning/statements.ts';
+import { TargetAway, WriteRefused } from '#ledgers/lightning/replication/errors.ts';
+import { classifyWrite, type LogHead } from '#ledgers/lightning/replication/log/decide.ts';
+import type { AnyWrite, NodeReport, Write, WriteTarget } from '#ledgers/lightning/replication/ports.ts';
+import { packWrite, unpackStatements } from '#ledgers/lightning/replication/statements.ts';
 
 /** Keeps writes in memory, by the rules of a replica. */
 export class MemoryTarget implements WriteTarget {

@@ -1,6 +1,10 @@
 import { DatabaseSync } from 'node:sqlite';
-import { createMessageSplitter, parseMessage, serializeMessage } from '#features/lightning/plugin/messages.ts';
-import type { Worker } from '#features/lightning/plugin/supervisor.ts';
+import {
+  createMessageSplitter,
+  parseMessage,
+  serializeMessage,
+} from '#ledgers/lightning/replication/plugin/messages.ts';
+import type { Worker } from '#ledgers/lightning/replication/plugin/supervisor.ts';
 
 export interface ModelNodeOptions {
   /** The database's file, or `:memory:`. */

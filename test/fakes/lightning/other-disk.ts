@@ -1,6 +1,6 @@
 import { mkdtempSync, rmSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
-import { SPOOLS_FOLDER } from '#features/lightning/plugin/spool.ts';
+import { SPOOLS_FOLDER } from '#ledgers/lightning/replication/plugin/spool.ts';
 
 /** For the node whose spool must pass `lightning check`, which refuses one in memory. */
 export const MEMORY_FOLDER = '/dev/shm';

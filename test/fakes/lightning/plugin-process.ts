@@ -2,7 +2,7 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import type { Worker } from '#features/lightning/plugin/supervisor.ts';
+import type { Worker } from '#ledgers/lightning/replication/plugin/supervisor.ts';
 
 /** The plugin executable that lightningd starts. */
 export const PLUGIN: string = join(import.meta.dirname, '../../../bin/lightning-plugin.ts');

@@ -1,9 +1,13 @@
 import { randomBytes } from 'node:crypto';
 import { PassThrough } from 'node:stream';
-import type { ReplicaConnection } from '#features/lightning/plugin/persistent-connection.ts';
-import { type SupervisorOptions, superviseWorker, type Worker } from '#features/lightning/plugin/supervisor.ts';
-import { serveDbWriteRequests, type WorkerOptions } from '#features/lightning/plugin/worker.ts';
-import type { NodeReport } from '#features/lightning/ports.ts';
+import type { ReplicaConnection } from '#ledgers/lightning/replication/plugin/persistent-connection.ts';
+import {
+  type SupervisorOptions,
+  superviseWorker,
+  type Worker,
+} from '#ledgers/lightning/replication/plugin/supervisor.ts';
+import { serveDbWriteRequests, type WorkerOptions } from '#ledgers/lightning/replication/plugin/worker.ts';
+import type { NodeReport } from '#ledgers/lightning/replication/ports.ts';
 
 const RUNE_KEYS = [randomBytes(64)] as const;
 

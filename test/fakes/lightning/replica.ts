@@ -1,5 +1,5 @@
-import { computePublicKeyPin } from '#features/lightning/identity.ts';
-import { type ReplicaServer, serveReplica } from '#features/lightning/replica/server.ts';
+import { computePublicKeyPin } from '#ledgers/lightning/replication/identity.ts';
+import { type ReplicaServer, serveReplica } from '#ledgers/lightning/replication/replica/server.ts';
 
 export interface SingleNodeReplicaOptions {
   readonly folder: string;

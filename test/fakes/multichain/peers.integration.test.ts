@@ -1,6 +1,6 @@
 import { describe, expect, test } from '@jest/globals';
 import { readFixture } from '../../support/fixtures.ts';
-import { startNodeWithAllKeys } from '../../support/multichain.ts';
+import { startNodeWithAllKeys } from '../../support/multichain/multichain.ts';
 import { makeNetwork } from './network.ts';
 import { createPauseState } from './pausing.ts';
 import { makePeers } from './peers.ts';

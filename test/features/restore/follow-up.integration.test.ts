@@ -2,16 +2,16 @@ import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
-import {
-  DeduplicationJson,
-  toDeduplicationJson,
-  waitUntilDeduplicationWorks,
-} from '#features/restore/ledgers/canton/await-dedup.ts';
-import { RestoredUsersJson, restoreUsers, toRestoredUsersJson } from '#features/restore/ledgers/canton/users.ts';
 import { ApprovalJson, approveRestore, readPlanToApprove } from '#features/restore/plan/approve.ts';
 import { ResumedBackupsJson, toResumedBackupsJson, unblockBackupsAfterRestore } from '#features/restore/run/resume.ts';
 import type { WaitState } from '#features/restore/survey/waits.ts';
 import type { Context } from '#features/shared/context.ts';
+import {
+  DeduplicationJson,
+  toDeduplicationJson,
+  waitUntilDeduplicationWorks,
+} from '#ledgers/canton/restore/await-dedup.ts';
+import { RestoredUsersJson, restoreUsers, toRestoredUsersJson } from '#ledgers/canton/restore/users.ts';
 import { generateSigningKeyFile } from '#local/keys/key-file-signer.ts';
 import { addUser, createEmptyParticipant, type MockLedgerApi, startLedgerApi } from '../../fakes/canton/ledger-api.ts';
 import { runCli } from '../../support/cli/cli.ts';

@@ -9,7 +9,7 @@ import { makeNetwork } from '../../fakes/multichain/network.ts';
 import { startNode } from '../../fakes/multichain/node.ts';
 import { loadTestContext } from '../../support/context.ts';
 import { assertMatchesSchema } from '../../support/json-result.ts';
-import { startNodeWithAllKeys } from '../../support/multichain.ts';
+import { startNodeWithAllKeys } from '../../support/multichain/multichain.ts';
 import '../../support/no-pauses.ts';
 
 let cwd: string;

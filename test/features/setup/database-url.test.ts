@@ -1,6 +1,6 @@
 import { expect, test } from '@jest/globals';
-import { toDatabaseUrl } from '#features/setup/discover/databases.ts';
 import { parseConnection } from '#io/postgres/connection.ts';
+import { toDatabaseUrl } from '#ledgers/canton/setup/databases.ts';
 
 test.each([
   ['postgres://canton@db', { database: 'postgres', password: undefined }],

@@ -2,8 +2,8 @@ import { existsSync } from 'node:fs';
 import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, test } from '@jest/globals';
-import { withDatadirLock } from '#features/restore/ledgers/chain/datadir-lock.ts';
 import { writeMissingGenesisFiles } from '#features/setup/genesis-files.ts';
+import { withDatadirLock } from '#ledgers/ethereum/restore/datadir-lock.ts';
 import { createTempFolder } from '../../support/chain/geth.ts';
 
 test('a new machine gets each stored genesis, but no file is replaced and no folder is created', async () => {

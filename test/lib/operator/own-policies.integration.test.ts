@@ -52,7 +52,7 @@ import { skipPauses } from '../../support/deployment/skip-pauses.ts';
 import { createInstantRds, leaveDumpResult } from '../../support/deployment/stand-ins.ts';
 import { serveTls } from '../../support/loopback.ts';
 import { buildApiEvent } from '../../support/members/api-event.ts';
-import { password, startNodeWithAllKeys } from '../../support/multichain.ts';
+import { password, startNodeWithAllKeys } from '../../support/multichain/multichain.ts';
 import { buildSvIdentities } from '../../support/sets/sv-identities.ts';
 
 // The Lambda handlers read the system's clock.

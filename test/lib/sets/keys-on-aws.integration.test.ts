@@ -26,7 +26,7 @@ import { MemoryVault } from '../../fakes/memory-vault.ts';
 import { makeNetwork } from '../../fakes/multichain/network.ts';
 import type { MockMultiChainNode } from '../../fakes/multichain/node.ts';
 import { captureRejection, dumpError } from '../../support/errors.ts';
-import { password, startNodeWithAllKeys } from '../../support/multichain.ts';
+import { password, startNodeWithAllKeys } from '../../support/multichain/multichain.ts';
 import { generateKeys } from '../../support/sets/toy-sets.ts';
 import { loadBuiltWorkflow } from '../../support/workflows.ts';
 

@@ -5,7 +5,7 @@ import { evaluateInvariants, matchesRecordedReading, Reading } from '#core/sets/
 import { listPositionDrops } from '#core/sets/rollback.ts';
 import { selectComponentDatabaseReading } from '#lambdas/drill-check/evaluate.ts';
 import { canton } from '#protocols/canton/canton.ts';
-import { spliceSv } from '#protocols/splice-sv/splice-sv.ts';
+import { spliceSv } from '#protocols/canton/splice-sv/splice-sv.ts';
 import { loadRecordedFacts } from '../../support/sets/canton-facts.ts';
 
 const buildPqs = (offset: string | null): Facts => ({

@@ -4,7 +4,7 @@ import { describe, expect, test } from '@jest/globals';
 import { evaluateInvariants } from '#core/sets/positions.ts';
 import { summarizeDump } from '#io/postgres/dumps/reader.ts';
 import { canton } from '#protocols/canton/canton.ts';
-import { splice } from '#protocols/splice/splice.ts';
+import { splice } from '#protocols/canton/splice/splice.ts';
 import { CANTON_ROLES, type CantonRole, loadRecordedFacts } from '../../support/sets/canton-facts.ts';
 
 const fixtures = process.env['LEDGERHOLD_FIXTURES'];

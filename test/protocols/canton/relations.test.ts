@@ -3,8 +3,8 @@ import type { Facts } from '#core/sets/facts.ts';
 import { evaluateInvariants, type KnownReading, matchesRecordedReading } from '#core/sets/positions.ts';
 import { checkDumpsRestorableTogether } from '#features/verify/check-dumps.ts';
 import { canton } from '#protocols/canton/canton.ts';
+import { splice } from '#protocols/canton/splice/splice.ts';
 import type { Protocol } from '#protocols/protocol.ts';
-import { splice } from '#protocols/splice/splice.ts';
 import {
   buildAppFacts,
   buildLedgerFacts,

@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
 import * as z from 'zod';
-import { assertNodeStopped } from '#features/lightning/node-running.ts';
+import { assertNodeStopped } from '#ledgers/lightning/replication/node-running.ts';
 import { createLightningRpc } from '#protocols/lightning/rpc.ts';
 import { findSocket } from '#protocols/lightning/socket.ts';
 

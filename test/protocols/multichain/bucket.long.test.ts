@@ -9,7 +9,7 @@ import { makeNetwork } from '../../fakes/multichain/network.ts';
 import { startNode } from '../../fakes/multichain/node.ts';
 import { runCli } from '../../support/cli/cli.ts';
 import { findVersitygw, startVersitygw, type Versitygw } from '../../support/emulators/versitygw.ts';
-import { password, startNodeWithAllKeys } from '../../support/multichain.ts';
+import { password, startNodeWithAllKeys } from '../../support/multichain/multichain.ts';
 
 const binary = findVersitygw();
 

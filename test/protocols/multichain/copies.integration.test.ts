@@ -11,7 +11,12 @@ import { makeNetwork } from '../../fakes/multichain/network.ts';
 import { type MockMultiChainNode, startNode } from '../../fakes/multichain/node.ts';
 import { runCli } from '../../support/cli/cli.ts';
 import { serveTcp } from '../../support/loopback.ts';
-import { buildNodeConfig, createFetchPorts, password, startNodeWithAllKeys } from '../../support/multichain.ts';
+import {
+  buildNodeConfig,
+  createFetchPorts,
+  password,
+  startNodeWithAllKeys,
+} from '../../support/multichain/multichain.ts';
 import { expectSameSteps } from '../../support/restore/step-lists.ts';
 
 const network = makeNetwork(2);

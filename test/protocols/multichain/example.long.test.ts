@@ -6,7 +6,7 @@ import { createImportWalletMethod } from '../../fakes/multichain/import-dump.ts'
 import { makeNetwork } from '../../fakes/multichain/network.ts';
 import { type MockMultiChainNode, type NodeOptions, startNode } from '../../fakes/multichain/node.ts';
 import { readCodeBlocks, startGuide } from '../../support/guide.ts';
-import { createNodeShell, extractShellBlocks, hasTools } from '../../support/multichain-shell.ts';
+import { createNodeShell, extractShellBlocks, hasTools } from '../../support/multichain/multichain-shell.ts';
 
 const testWithTools = hasTools ? test : test.skip;
 const read = (file: string) => readFile(join(import.meta.dirname, '../../..', file), 'utf8');

@@ -14,7 +14,7 @@ import { type MockMultiChainNode, startNode } from '../../fakes/multichain/node.
 import { makePeers, type Peers } from '../../fakes/multichain/peers.ts';
 import { runCli } from '../../support/cli/cli.ts';
 import { serve } from '../../support/loopback.ts';
-import { startNodeWithAllKeys } from '../../support/multichain.ts';
+import { startNodeWithAllKeys } from '../../support/multichain/multichain.ts';
 import '../../support/no-pauses.ts';
 
 const password = randomUUID();

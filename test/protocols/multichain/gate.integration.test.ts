@@ -8,7 +8,7 @@ import { generateSigningKeyFile } from '#local/keys/key-file-signer.ts';
 import { makeNetwork } from '../../fakes/multichain/network.ts';
 import { startNode } from '../../fakes/multichain/node.ts';
 import { runCli } from '../../support/cli/cli.ts';
-import { startNodeWithAllKeys } from '../../support/multichain.ts';
+import { startNodeWithAllKeys } from '../../support/multichain/multichain.ts';
 
 const password = randomUUID();
 const network = makeNetwork(3);

@@ -13,7 +13,12 @@ import { deriveKey, deriveScriptAddress } from '../../fakes/multichain/codec.ts'
 import { makeNetwork, type Network } from '../../fakes/multichain/network.ts';
 import { type MockMultiChainNode, type NodeOptions, Refusal, startNode } from '../../fakes/multichain/node.ts';
 import { serve } from '../../support/loopback.ts';
-import { buildNodeConfig, createFetchPorts, password, startNodeWithAllKeys } from '../../support/multichain.ts';
+import {
+  buildNodeConfig,
+  createFetchPorts,
+  password,
+  startNodeWithAllKeys,
+} from '../../support/multichain/multichain.ts';
 import '../../support/no-pauses.ts';
 import { captureRejection, dumpError } from '../../support/errors.ts';
 

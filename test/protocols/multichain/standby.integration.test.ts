@@ -8,7 +8,7 @@ import { deriveKey } from '../../fakes/multichain/codec.ts';
 import { makeNetwork, type Network } from '../../fakes/multichain/network.ts';
 import { type MockMultiChainNode, startNode } from '../../fakes/multichain/node.ts';
 import { runCli } from '../../support/cli/cli.ts';
-import { startNodeWithAllKeys } from '../../support/multichain.ts';
+import { startNodeWithAllKeys } from '../../support/multichain/multichain.ts';
 import '../../support/no-pauses.ts';
 import { createSecretFinder, readAllFiles } from '../../support/secret-finder.ts';
 

@@ -5,11 +5,11 @@ import { join } from 'node:path';
 import { expect, test } from '@jest/globals';
 import { PROGRAM } from '../../support/cli/fixture.ts';
 import { measurePeakMemory } from '../../support/memory.ts';
-import { startReplicaFixture } from '../../support/multichain-replica.ts';
+import { startReplicaFixture } from '../../support/multichain/multichain-replica.ts';
 
 const FILES = 16;
 
-// How little it takes is measured by `bench/multichain-state.ts`: it depends on the machine.
+// How little it takes is measured by `bench/multichain/state.ts`: it depends on the machine.
 test('backing up a 1 GiB data folder takes a fraction of its size in memory', async () => {
   await using fixture = await startReplicaFixture(randomBytes(64 * 2 ** 20));
   const { cwd, data, env } = fixture;

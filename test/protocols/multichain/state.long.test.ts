@@ -8,7 +8,7 @@ import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 import { runCli } from '../../support/cli/cli.ts';
 import { PROGRAM } from '../../support/cli/fixture.ts';
 import { listHaltNotes } from '../../support/cli/halt-notes.ts';
-import { type ReplicaFixture, startReplicaFixture } from '../../support/multichain-replica.ts';
+import { type ReplicaFixture, startReplicaFixture } from '../../support/multichain/multichain-replica.ts';
 import { pollUntilDefined } from '../../support/processes.ts';
 import { onlyInLongRun } from '../../support/seeds.ts';
 import { describeWithMount, withSmallDisk } from '../../support/small-disk.ts';

@@ -8,7 +8,12 @@ import { listDataFolderComponentIfConfigured } from '#protocols/multichain/state
 import { makeNetwork } from '../../fakes/multichain/network.ts';
 import type { MockMultiChainNode } from '../../fakes/multichain/node.ts';
 import { makeReplica } from '../../fakes/multichain/replica.ts';
-import { buildNodeConfig, createFetchPorts, password, startNodeWithAllKeys } from '../../support/multichain.ts';
+import {
+  buildNodeConfig,
+  createFetchPorts,
+  password,
+  startNodeWithAllKeys,
+} from '../../support/multichain/multichain.ts';
 
 describe('the files of a replica that is stopped', () => {
   let folder = '';

@@ -4,7 +4,7 @@ import { makeNetwork } from '../../fakes/multichain/network.ts';
 import { startNode } from '../../fakes/multichain/node.ts';
 import { readFixture } from '../../support/fixtures.ts';
 import { type Loopback, serve } from '../../support/loopback.ts';
-import { buildNodeConfig, createFetchPorts, password } from '../../support/multichain.ts';
+import { buildNodeConfig, createFetchPorts, password } from '../../support/multichain/multichain.ts';
 
 interface Recording {
   readonly name: string;

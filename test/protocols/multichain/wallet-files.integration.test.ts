@@ -14,7 +14,7 @@ import {
 import { listWalletFileComponents } from '#protocols/multichain/wallet-files.ts';
 import { makeNetwork } from '../../fakes/multichain/network.ts';
 import { describeWithRecordings, getRecordingPath } from '../../support/chain/recordings.ts';
-import { buildNodeConfig, createFetchPorts, startNodeWithAllKeys } from '../../support/multichain.ts';
+import { buildNodeConfig, createFetchPorts, startNodeWithAllKeys } from '../../support/multichain/multichain.ts';
 
 describeWithRecordings('a file that a real node wrote of its wallet', () => {
   const read = (content: string, bytes: Uint8Array) => WALLET_FILE_READINGS[content]?.(bytes);

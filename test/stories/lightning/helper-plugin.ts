@@ -1,6 +1,10 @@
 // A plugin of each real node in the stories: its Bitcoin backend, and the one that keeps it running while it stops.
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
-import { createMessageSplitter, parseMessage, serializeMessage } from '#features/lightning/plugin/messages.ts';
+import {
+  createMessageSplitter,
+  parseMessage,
+  serializeMessage,
+} from '#ledgers/lightning/replication/plugin/messages.ts';
 import { RegtestChain } from './regtest-chain.ts';
 
 interface Params {

@@ -3,7 +3,7 @@ import { mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
-import { tryReadDatabaseVars } from '#features/lightning/database-vars.ts';
+import { tryReadDatabaseVars } from '#ledgers/lightning/replication/database-vars.ts';
 import { listChildProcesses } from '../../fakes/lightning/plugin-process.ts';
 import { pollUntilDefined } from '../../support/processes.ts';
 import { createSeededRandom } from '../../support/seeded-random.ts';

@@ -2,7 +2,7 @@ import { appendFile, mkdir, readdir, readFile, rename, rm, stat, truncate, write
 import { dirname, join } from 'node:path';
 import { expect, test } from '@jest/globals';
 import { parse } from 'yaml';
-import { extractShellBlocks, hasTools } from '../../support/multichain-shell.ts';
+import { extractShellBlocks, hasTools } from '../../support/multichain/multichain-shell.ts';
 import { describeFolders } from '../../support/restore/decoy.ts';
 import type { Operator } from '../../support/restore/recover.ts';
 import { CHAIN, locateFolder, type Machine, type OpenDriver } from './driver.ts';

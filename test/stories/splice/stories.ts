@@ -6,7 +6,7 @@ import { createGuardedHttp } from '#io/http/http.ts';
 import { createOriginAllowlist } from '#io/http/http-guard.ts';
 import { createTokenProvider } from '#io/http/oauth.ts';
 import { splitShellWords } from '#io/process/shell-words.ts';
-import { RecoverJson } from '#protocols/splice/disaster/json.ts';
+import { RecoverJson } from '#protocols/canton/splice/disaster/json.ts';
 import { createTempFolder } from '../../support/chain/geth.ts';
 import { pollUntilDefined } from '../../support/processes.ts';
 import { recover } from '../../support/restore/recover.ts';

@@ -2,7 +2,7 @@ import { randomBytes } from 'node:crypto';
 import { startOAuthServer } from '#cli/demo/network/oauth-server.ts';
 import { addUser, startLedgerApi } from '../../fakes/canton/ledger-api.ts';
 import { makeNetwork } from '../../fakes/multichain/network.ts';
-import { password, startNodeWithAllKeys } from '../multichain.ts';
+import { password, startNodeWithAllKeys } from '../multichain/multichain.ts';
 import type { Traffic } from './counting-proxy.ts';
 
 export const SECRETS = { CLIENT_SECRET: randomBytes(16).toString('hex'), PASSWORD: password };

@@ -1,9 +1,9 @@
 import type { Artifact, Captured } from '#core/sets/receipts.ts';
 import { type DumpStandby, dumpPreferringStandby } from '#features/backup/capture/standby-dumps.ts';
-import { takeDumpSnapshot } from '#features/backup/capture/startable-snapshot.ts';
 import { parseConnection } from '#io/postgres/connection.ts';
 import { dumpDatabase } from '#io/postgres/dumps/dump.ts';
 import { readAllBytes } from '#io/streams/chunks.ts';
+import { takeDumpSnapshot } from '#ledgers/canton/backup/startable-snapshot.ts';
 import { TINY_RANGES } from './ranged-dumps.ts';
 
 export interface StandbyDumpOptions extends Partial<Pick<DumpStandby, 'isRequired' | 'waitSeconds'>> {

@@ -12,8 +12,8 @@ import { createAgeDecryption, createAgeEncryption, generateAgeIdentity } from '#
 import { sha256 } from '#io/crypto/digest.ts';
 import type { PostgresSource } from '#io/postgres/connection.ts';
 import { createFolderVault } from '#local/folder/folder-vault.ts';
+import { splice } from '#protocols/canton/splice/splice.ts';
 import { getProtocol } from '#protocols/registry.ts';
-import { splice } from '#protocols/splice/splice.ts';
 import { loadCheckedSet } from '#vault/verify/verified-set.ts';
 import { connectPostgres, type DemoNetwork, startPostgresDemoNetwork } from '../sets/demo-network.ts';
 import { runBackupInProcess } from '../sets/splice-backups.ts';

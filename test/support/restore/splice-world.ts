@@ -1,4 +1,4 @@
-import { splice } from '#protocols/splice/splice.ts';
+import { splice } from '#protocols/canton/splice/splice.ts';
 import { formatStoreOffset } from '../sets/canton-facts.ts';
 import { getBackupTime } from './canton-world.ts';
 import { DatabasesWorld, type Tables } from './databases-world.ts';

@@ -1,7 +1,7 @@
 import type { Assessment, Recovery } from '#core/checks/findings.ts';
-import { readValidHistory } from '#features/restore/ledgers/chain/valid-history.ts';
 import { surveyNode } from '#features/restore/plan/node/survey.ts';
 import type { Context } from '#features/shared/context.ts';
+import { readValidHistory } from '#ledgers/ethereum/restore/valid-history.ts';
 import { getChainFileKey, getTombstoneKey } from '#vault/layout/layout.ts';
 import { chooseOnlySet } from '../sets/choose-set.ts';
 import { describeFailure, hasSucceeded, runCommand } from './commands.ts';

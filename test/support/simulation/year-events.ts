@@ -7,7 +7,7 @@ import { rehearseOnNewMachine } from '#features/shared/requests/rehearsal.ts';
 import { HostUnreachable } from '#io/http/http-errors.ts';
 import { CredentialsRefused } from '#io/http/oauth.ts';
 import { DatabaseUnavailable, DumpGaveWay, WrongPassword } from '#io/postgres/errors.ts';
-import { KeysNotGivenOut } from '#protocols/splice/identities-errors.ts';
+import { KeysNotGivenOut } from '#protocols/canton/splice/identities-errors.ts';
 import { INTERVAL } from './config.ts';
 import { runCheckedCommand } from './operator.ts';
 import { HOUR, MINUTE, SEQUENCER, toKey, VALIDATOR } from './simulation.ts';

@@ -1,7 +1,7 @@
 import { beforeAll, expect, test } from '@jest/globals';
 import { type BlockFile, HistoryDamaged } from '#core/chain/chain.ts';
 import { toSlot } from '#core/time/schedule.ts';
-import { readSoundHistory, readValidHistory } from '#features/restore/ledgers/chain/valid-history.ts';
+import { readSoundHistory, readValidHistory } from '#ledgers/ethereum/restore/valid-history.ts';
 import { putChainSummary } from '#vault/chain/state.ts';
 import { CountingVault } from '../../fakes/counting-vault.ts';
 import { buildToyChain, type ToyChain } from '../../support/chain/toy-chain.ts';

@@ -1,6 +1,6 @@
 import { expect, test } from '@jest/globals';
 import { NO_EVIDENCE } from '#core/evidence/record.ts';
-import { readValidHistory } from '#features/restore/ledgers/chain/valid-history.ts';
+import { readValidHistory } from '#ledgers/ethereum/restore/valid-history.ts';
 import { getProtocol } from '#protocols/registry.ts';
 import { readChainState } from '#vault/chain/state.ts';
 import { readChainBackups } from '#vault/checks/chain.ts';

@@ -3,18 +3,6 @@ import { Sha256 } from '#core/names.ts';
 import { findCopyName } from '#core/restore/copy-names.ts';
 import { dropNamedLeftoverDatabases, RemoveJson } from '#features/restore/apply/remove.ts';
 import { removeCopies, requireCopies } from '#features/restore/kinds/rds/copy/remove.ts';
-import {
-  DeduplicationJson,
-  type DeduplicationRequest,
-  toDeduplicationJson,
-  waitUntilDeduplicationWorks,
-} from '#features/restore/ledgers/canton/await-dedup.ts';
-import {
-  RestoredUsersJson,
-  type RestoreUsersRequest,
-  restoreUsers,
-  toRestoredUsersJson,
-} from '#features/restore/ledgers/canton/users.ts';
 import { ApprovalJson, approveRestore, readPlanToApprove } from '#features/restore/plan/approve.ts';
 import {
   type ResumeBackupsRequest,
@@ -25,22 +13,37 @@ import {
 import { readStoredNodePlans } from '#features/restore/run/workflow/stored-plans.ts';
 import { assertSetBelongsToNode } from '#features/restore/survey/choose-set.ts';
 import type { VaultAccess } from '#features/shared/context.ts';
+import {
+  DeduplicationJson,
+  type DeduplicationRequest,
+  toDeduplicationJson,
+  waitUntilDeduplicationWorks,
+} from '#ledgers/canton/restore/await-dedup.ts';
+import {
+  RestoredUsersJson,
+  type RestoreUsersRequest,
+  restoreUsers,
+  toRestoredUsersJson,
+} from '#ledgers/canton/restore/users.ts';
 import { createBaseContext } from '../../base-context.ts';
 import type { CliContext, CommandResult, HandlerFactory } from '../../command.ts';
 import { loadContext } from '../../context.ts';
+import {
+  formatDeduplicationRestoredMessage,
+  formatDedupWaitProgress,
+} from '../../ledgers/canton/render/await-dedup.ts';
+import { formatRestoredUsers } from '../../ledgers/canton/render/users.ts';
+import { defineKey } from '../../ledgers/ethereum/key.ts';
 import { formatApproval } from '../../render/restore/approved.ts';
-import { formatDeduplicationRestoredMessage, formatDedupWaitProgress } from '../../render/restore/await-dedup.ts';
 import { formatRemovedCopies } from '../../render/restore/copy.ts';
 import { formatRemovedDatabases } from '../../render/restore/leftover-databases.ts';
 import { formatResumedBackups } from '../../render/restore/resume.ts';
-import { formatRestoredUsers } from '../../render/restore/users.ts';
 import { defineApply } from './apply.ts';
 import { defineCheck } from './check.ts';
 import { loadRestoreContext } from './context.ts';
 import { defineCopy } from './copy.ts';
 import { define as defineTest } from './drill.ts';
 import { defineFailover } from './failover.ts';
-import { defineKey } from './key.ts';
 import { defineExtractComponentCommand } from './only.ts';
 import { arrangeOptions, withOptionCheck } from './options.ts';
 import { definePlan } from './plan.ts';

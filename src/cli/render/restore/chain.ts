@@ -1,9 +1,9 @@
 import { formatBytes } from '#core/text/format-bytes.ts';
 import { formatCount } from '#core/text/format-count.ts';
-import type { ChainPlanResult } from '#features/restore/ledgers/chain/plan.ts';
-import { describePlannedTime } from '#features/restore/ledgers/chain/recovery-time.ts';
-import { LATE_NODE } from '#features/restore/ledgers/chain/steps.ts';
 import { formatTable, formatTimeAgo } from '#features/shared/format.ts';
+import type { ChainPlanResult } from '#ledgers/ethereum/restore/plan.ts';
+import { describePlannedTime } from '#ledgers/ethereum/restore/recovery-time.ts';
+import { LATE_NODE } from '#ledgers/ethereum/restore/steps.ts';
 import { CLIENT_COMMANDS, omitStandardHazards } from '#protocols/ethereum/restore/client-commands.ts';
 import type { RenderAdvice } from '../../command.ts';
 import { formatSurvivors } from './apply-chain.ts';

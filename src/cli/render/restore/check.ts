@@ -3,7 +3,7 @@ import { type CounterpartyCounts, describeCounterpartyCounts } from '#core/sets/
 import { formatIsoMicroseconds } from '#core/text/format-counter.ts';
 import { describeStepsForOutsideMembers, OUTSIDE_MEMBERS_TITLE } from '#features/restore/shared/wording.ts';
 import type { RestoreCheckResult } from '#features/restore/steps/check-restore.ts';
-import { selectHangs } from '#features/restore/survey/orderers.ts';
+import { selectHangs } from '#ledgers/canton/restore/survey/orderers.ts';
 import { CANNOT_START_GUIDE } from '#protocols/canton/orderer/messages.ts';
 import { AFTER_FAILOVER, formatOrdererWarnings } from './failover.ts';
 import { formatBulletSectionIfAny } from './steps.ts';

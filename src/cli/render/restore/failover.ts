@@ -8,8 +8,8 @@ import {
   describeWait,
   OUTSIDE_MEMBERS_TITLE,
 } from '#features/restore/shared/wording.ts';
-import { type OrdererProblem, selectHangs } from '#features/restore/survey/orderers.ts';
 import { formatTable } from '#features/shared/format.ts';
+import { type OrdererProblem, selectHangs } from '#ledgers/canton/restore/survey/orderers.ts';
 import { CANNOT_START_GUIDE } from '#protocols/canton/orderer/messages.ts';
 import type { RenderAdvice } from '../../command.ts';
 import { formatBulletSectionIfAny, formatCommandSectionIfAny } from './steps.ts';

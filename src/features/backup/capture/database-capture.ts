@@ -7,16 +7,16 @@ import type { Artifact, Captured } from '#core/sets/receipts.ts';
 import type { Vault } from '#core/vault.ts';
 import { formatSourceWithoutCredentials, type PostgresSource } from '#io/postgres/connection.ts';
 import { CUSTOM_DUMP, type DumpOptions, dumpDatabase, type OpenedSnapshot } from '#io/postgres/dumps/dump.ts';
+import type { PairedDumps } from '#ledgers/canton/backup/paired-dumps.ts';
+import { openDumpSession, takeDumpSnapshot } from '#ledgers/canton/backup/startable-snapshot.ts';
 import { queryInventoryNotes } from '#protocols/canton/inventory.ts';
 import { SEQUENCER } from '#protocols/canton/orderer/pairs.ts';
 import type { Protocol } from '#protocols/protocol.ts';
 import { createValidatingPositionReader } from '#protocols/readers/position-reader.ts';
 import { type StoreOptions, storeArtifact } from '#vault/transfer/artifact.ts';
 import type { CaptureControl, LocalCapture } from './captures.ts';
-import type { PairedDumps } from './paired-dumps.ts';
 import { readDumpPlan } from './previous-dump.ts';
 import { createSharedMomentError, type DumpStandby, dumpPreferringStandby, type TakeDump } from './standby-dumps.ts';
-import { openDumpSession, takeDumpSnapshot } from './startable-snapshot.ts';
 
 /** The ports that captures need. */
 export interface CapturePorts {

@@ -24,6 +24,7 @@ import { listUnreadableObjects } from '#io/postgres/sessions/unreadable.ts';
 import type { ToolOptions } from '#io/postgres/tools.ts';
 import { assertStanzaFitsServer } from '#io/postgres/wal/repository.ts';
 import { CONFIRM_WAL } from '#io/volumes/preflight.ts';
+import { checkOtherDatabases } from '#ledgers/canton/checks/other-databases.ts';
 import { createValidatingPositionReader } from '#protocols/readers/position-reader.ts';
 import { getSetLedger } from '#protocols/registry.ts';
 import { formatVolumeLocation } from '#protocols/schema/volumes.ts';
@@ -39,7 +40,6 @@ import { getDatabaseRepositories } from '../../shared/inventory/pgbackrest.ts';
 import type { PreparedNode } from '../../shared/nodes.ts';
 import type { Check, CheckContext } from '../check.ts';
 import { checkDumpStandbys } from './dump-standbys.ts';
-import { checkOtherDatabases } from './other-databases.ts';
 import { checkSharedServers } from './shared-servers.ts';
 import { checkRemoteTlsVerification } from './tls.ts';
 

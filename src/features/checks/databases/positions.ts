@@ -11,6 +11,7 @@ import { buildReaderSourceLinks, type Part } from '#core/restore/fit.ts';
 import type { ComponentReading, Counter } from '#core/sets/positions.ts';
 import { describeReadersBehindPruning, evaluateInvariants, getReadingIfKnown } from '#core/sets/positions.ts';
 import { NoSuchDatabase } from '#io/postgres/errors.ts';
+import { checkSequencerBlocks } from '#ledgers/canton/checks/sequencer-blocks.ts';
 import type { Protocol } from '#protocols/protocol.ts';
 import type { SetNode } from '#protocols/schema/node-schema.ts';
 import { describeConflictWithAllSources } from '#vault/checks/fit.ts';
@@ -23,7 +24,6 @@ import {
 import { openLiveDatabases } from '../../shared/databases/database-readers.ts';
 import { formatComparison } from '../../shared/format.ts';
 import type { Check } from '../check.ts';
-import { checkSequencerBlocks } from './sequencer-blocks.ts';
 
 /** Compares the positions of the running databases, within and across nodes. A forked node does not notice it itself. */
 export const positionsCheck: Check = {

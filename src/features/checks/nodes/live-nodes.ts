@@ -7,14 +7,14 @@ import { createCache } from '#io/async/cache.ts';
 import { mapConcurrent } from '#io/async/map-concurrent.ts';
 import { CheckTimedOut, withTimeLimit } from '#io/async/time-limit.ts';
 import { parseConnection } from '#io/postgres/connection.ts';
+import { readReplicaCopy } from '#ledgers/lightning/replication/use-cases/replica-copy.ts';
+import { readStandbyCopy } from '#ledgers/lightning/replication/wallet/copy.ts';
 import { SCHEMA_ROLES } from '#protocols/canton/schema-reads.ts';
 import { LightningSilent } from '#protocols/lightning/errors.ts';
 import { getSetLedger } from '#protocols/registry.ts';
 import type { SetNode } from '#protocols/schema/node-schema.ts';
 import { ignoreAbsentNode } from '#protocols/shared/answers.ts';
 import type { ComponentNotes, LiveFact, LivePosition } from '#vault/checks/ports.ts';
-import { readReplicaCopy } from '../../lightning/use-cases/replica-copy.ts';
-import { readStandbyCopy } from '../../lightning/wallet/copy.ts';
 import {
   type ConfiguredPart,
   listConfiguredDatabasesWithInvariants,

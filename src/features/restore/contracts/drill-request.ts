@@ -1,5 +1,5 @@
+import type { ClientOverrides } from '#ledgers/ethereum/restore/settings.ts';
 import type { StartRequest } from '../drill/start-options.ts';
-import type { ClientOverrides } from '../ledgers/chain/settings.ts';
 import type { TestOptions } from '../loop/run-list.ts';
 import type { DrillOptions, SecondAccount } from './set-test.ts';
 

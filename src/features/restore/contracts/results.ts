@@ -1,10 +1,10 @@
 import type { ChainRestorePlan, Conflict, Survivor } from '#core/restore/chain-plan.ts';
 import type { RestorePlan } from '#core/restore/plan.ts';
 import type { FenceEvidence, Statement } from '#core/restore/takeover.ts';
+import type { RestoredChain } from '#ledgers/ethereum/restore/restore.ts';
 import type { UndoPreview } from '../kinds/dump/load/undo.ts';
 import type { NodeImport } from '../kinds/node/running-node.ts';
 import type { SnapshotsRestored } from '../kinds/rds/snapshots.ts';
-import type { RestoredChain } from '../ledgers/chain/restore.ts';
 import type {
   CopyPreview,
   DatabasePreview,

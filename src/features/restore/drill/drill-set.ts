@@ -10,6 +10,7 @@ import { addComparison, buildDrillRecord, CHECK_POSITIONS_STEP } from '#core/set
 import { getReadingIfKnown } from '#core/sets/positions.ts';
 import { sha256 } from '#io/crypto/digest.ts';
 import { parseMajorVersion } from '#io/postgres/tool-folder.ts';
+import { readTestedSequencers } from '#ledgers/canton/restore/drill/ordering-test.ts';
 import { listBackedUpParts } from '#protocols/canton/orderer/outlook.ts';
 import { getProtocol } from '#protocols/registry.ts';
 import { NO_HISTORY } from '#vault/sets/catalogue.ts';
@@ -28,7 +29,6 @@ import { assertRestoredPositions, getAttestedPositions, type RestoredReading } f
 import { getDataStepId } from '../shared/step-ids.ts';
 import { openCandidates } from '../survey/candidates.ts';
 import { readMembersOutsidePlan } from '../survey/members.ts';
-import { readTestedSequencers } from './ordering-test.ts';
 import { runNodeSteps, STAY_HEALTHY_STEP } from './start-node.ts';
 
 /**

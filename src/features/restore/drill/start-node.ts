@@ -6,8 +6,6 @@ import { createGuardedHttp } from '#io/http/http.ts';
 import type { DatabaseLogin } from '#io/postgres/servers/isolated.ts';
 import { type ProgramGroup, startProgramGroup } from '#io/process/program-group.ts';
 import { splitShellWords } from '#io/process/shell-words.ts';
-import { pause } from '#local/timers.ts';
-import type { RunStep, StepOptions } from '../shared/drill-steps.ts';
 import {
   assertNoHang,
   BLOCK_WAIT_SECONDS,
@@ -16,7 +14,9 @@ import {
   describeOrdering,
   NoNewBlock,
   type TestedSequencer,
-} from './ordering-test.ts';
+} from '#ledgers/canton/restore/drill/ordering-test.ts';
+import { pause } from '#local/timers.ts';
+import type { RunStep, StepOptions } from '../shared/drill-steps.ts';
 
 /** How a drill starts the node's software on the restored databases. */
 export interface StartOptions {

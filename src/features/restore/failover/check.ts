@@ -9,13 +9,13 @@ import {
   parseDatabaseNameFromAddress,
 } from '#io/postgres/connection.ts';
 import { queryPromotionTime } from '#io/postgres/replication/promotion.ts';
+import { findOrdererProblems, toStartingDatabase } from '#ledgers/canton/restore/survey/orderers.ts';
 import { createDirectReader } from '#protocols/readers/database-reader.ts';
 import { getProtocol } from '#protocols/registry.ts';
 import type { LoadedConfig } from '../../shared/config.ts';
 import type { Context } from '../../shared/context.ts';
 import { resolvePostgresSource } from '../../shared/nodes.ts';
 import { keepEarlierCutoffs, type NetworkComparison } from '../survey/compare-positions.ts';
-import { findOrdererProblems, toStartingDatabase } from '../survey/orderers.ts';
 import {
   type ConfiguredPart,
   listAffectedDatabases,

@@ -6,10 +6,10 @@ import type { Command } from '#core/restore/plan.ts';
 import type { Statement } from '#core/restore/takeover.ts';
 import { quoteShellArg, quoteShellPath } from '#core/text/shell-quote.ts';
 import { parseConnection } from '#io/postgres/connection.ts';
+import { findOrdererProblems, type OrdererProblem, selectHangs } from '#ledgers/canton/restore/survey/orderers.ts';
 import type { Context } from '../../shared/context.ts';
 import { UsageError } from '../../shared/usage-error.ts';
 import { writePlan } from '../shared/plan-file.ts';
-import { findOrdererProblems, type OrdererProblem, selectHangs } from '../survey/orderers.ts';
 import {
   type ConfiguredPart,
   listAffectedDatabases,

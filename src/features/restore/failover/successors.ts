@@ -10,6 +10,7 @@ import { isServerFullError } from '#io/postgres/failures.ts';
 import { type IdlePrimary, queryIdlePrimary, withStandbySnapshot } from '#io/postgres/replication/standby.ts';
 import { withDatabaseServer } from '#io/postgres/servers/database-server.ts';
 import type { ToolOptions } from '#io/postgres/tools.ts';
+import { type StartingDatabase, toStartingDatabase } from '#ledgers/canton/restore/survey/orderers.ts';
 import { queryRestartState } from '#protocols/canton/orderer/state.ts';
 import { getProtocol } from '#protocols/registry.ts';
 import type { LoadedConfig } from '../../shared/config.ts';
@@ -17,7 +18,6 @@ import type { Context } from '../../shared/context.ts';
 import { openDatabase } from '../../shared/databases/database-readers.ts';
 import { prepareSetNode, resolvePostgresSource } from '../../shared/nodes.ts';
 import { UsageError } from '../../shared/usage-error.ts';
-import { type StartingDatabase, toStartingDatabase } from '../survey/orderers.ts';
 import { type ConfiguredPart, readCurrentPosition } from '../survey/parts.ts';
 
 /** A database as it is after a failover. */

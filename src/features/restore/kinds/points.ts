@@ -16,12 +16,12 @@ import {
 } from '#core/restore/points.ts';
 import type { Invariant } from '#core/sets/positions.ts';
 import { memoize } from '#io/async/memoize.ts';
+import { listLoneOrderers } from '#ledgers/canton/restore/survey/lone-orderers.ts';
 import { readTimelines } from '#vault/sets/discarded.ts';
 import type { Context } from '../../shared/context.ts';
 import { parseRequestTime } from '../../shared/requests/request-time.ts';
 import { type LogSource, type PointOptions, parseTimelineChoices, type TransactionLog } from '../contracts/logs.ts';
 import { readUnlessVaultLost } from '../shared/unread.ts';
-import { listLoneOrderers } from '../survey/lone-orderers.ts';
 import type { ConfiguredPart } from '../survey/parts.ts';
 import { createSurvivorCheck, type PlannedLog } from '../survey/survivors.ts';
 import { findLog } from './kinds.ts';

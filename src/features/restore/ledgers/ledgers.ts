@@ -1,15 +1,15 @@
+import { buildCatchUpSteps } from '#ledgers/canton/restore/catch-up.ts';
+import { buildCantonNeeds } from '#ledgers/canton/restore/needs.ts';
+import { buildSpliceNeeds } from '#ledgers/canton/restore/splice.ts';
+import { buildComposeOfflineStart } from '#ledgers/canton/restore/splice-offline.ts';
+import { describeUsersAddedSinceSet } from '#ledgers/canton/restore/users/added-users.ts';
+import { chainRestore } from '#ledgers/ethereum/restore/ledger.ts';
+import { buildLightningSteps } from '#ledgers/lightning/restore/steps.ts';
+import { listUnreachedReplica } from '#ledgers/lightning/restore/test-replica.ts';
+import { buildMultiChainSteps } from '#ledgers/multichain/restore/steps.ts';
 import type { OwnBackup, OwnPlan, OwnRestore, RestoreLedger } from '../contracts/ledger.ts';
 import type { RunnablePlan } from '../contracts/recovery.ts';
 import { buildWalletRecovery } from '../steps/wallet.ts';
-import { buildCatchUpSteps } from './canton/catch-up.ts';
-import { buildCantonNeeds } from './canton/needs.ts';
-import { buildSpliceNeeds } from './canton/splice.ts';
-import { buildComposeOfflineStart } from './canton/splice-offline.ts';
-import { describeUsersAddedSinceSet } from './canton/users/added-users.ts';
-import { chainRestore } from './chain/ledger.ts';
-import { buildLightningSteps } from './lightning/steps.ts';
-import { listUnreachedReplica } from './lightning/test-replica.ts';
-import { buildMultiChainSteps } from './multichain/steps.ts';
 
 /** By protocol. A ledger whose node is only its databases needs no entry. */
 export const RESTORE_LEDGERS: Readonly<Record<string, RestoreLedger>> = {

@@ -1,8 +1,8 @@
+import type { ChainPlanResult } from '#ledgers/ethereum/restore/plan.ts';
 import { findConfiguredContext, type VaultContext } from '../../shared/context.ts';
 import { withRecording } from '../../shared/evidence/recording.ts';
 import type { RestorePlanRequest } from '../contracts/request.ts';
 import { assertOptions } from '../kinds/kinds.ts';
-import type { ChainPlanResult } from '../ledgers/chain/plan.ts';
 import { OWN_RESTORES } from '../ledgers/ledgers.ts';
 import { applyDefaultNode, assertSetBelongsToNode } from '../survey/choose-set.ts';
 import { suggestArchives } from './archive-advice.ts';

@@ -1,17 +1,17 @@
 import type { LoggedServer } from '#core/restore/server-steps.ts';
 import { mapConcurrent } from '#io/async/map-concurrent.ts';
+import { describeAmbiguousOrderers, describeQuorumOutlook } from '#ledgers/canton/restore/plan/sequencers/cautions.ts';
+import { chooseWithQuorums, listPeerHelp, type QuorumChoice } from '#ledgers/canton/restore/plan/sequencers/choose.ts';
+import { listSynchronizerCautions, type SynchronizerCaution } from '#ledgers/canton/restore/plan/synchronizers.ts';
+import { listAmbiguousOrderers } from '#ledgers/canton/restore/survey/sequencers.ts';
 import type { VaultContext } from '../../shared/context.ts';
 import type { RestorePlanRequest } from '../contracts/request.ts';
 import { readUnlessVaultLost } from '../shared/unread.ts';
-import { listAmbiguousOrderers } from '../survey/sequencers.ts';
 import type { RecoveryChoice } from './choose.ts';
 import { warnOfColdBackups } from './cold-backups.ts';
 import { listLoggedServers, listPlannedComponents, type PlannedComponent } from './components.ts';
 import { assertNoUnchosenFall, listStatesOfServers } from './falls.ts';
-import { describeAmbiguousOrderers, describeQuorumOutlook } from './sequencers/cautions.ts';
-import { chooseWithQuorums, listPeerHelp, type QuorumChoice } from './sequencers/choose.ts';
 import { type PlanFormat, type PlannedSet, type PlanSurvey, planSet, toPlannedState } from './set-plan.ts';
-import { listSynchronizerCautions, type SynchronizerCaution } from './synchronizers.ts';
 
 export interface PlannedRecovery extends RecoveryChoice {
   /** One for each of the survey's `databases`. */

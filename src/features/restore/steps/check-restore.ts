@@ -3,6 +3,7 @@ import { type DatabasePlan } from '#core/restore/database-plan.ts';
 import type { NetworkPlan, PlanPart } from '#core/restore/network-plan.ts';
 import type { RestorePlan } from '#core/restore/plan.ts';
 import { listPlacedComponents } from '#core/restore/targets.ts';
+import { selectHangs } from '#ledgers/canton/restore/survey/orderers.ts';
 import type { Context } from '../../shared/context.ts';
 import { UsageError } from '../../shared/usage-error.ts';
 import { type DatabaseOrFailoverPlan } from '../contracts/ledger.ts';
@@ -15,7 +16,6 @@ import { recordConsistentReaders, recordPromotedStandbys, recordRestoredServers 
 import { type CheckablePlan, readNodePlans, toDatabasePlan } from '../shared/plan-file.ts';
 import { describeWait, formatPartId } from '../shared/wording.ts';
 import { type ComparedPlan, compareNetworkPositions, type NetworkComparison } from '../survey/compare-positions.ts';
-import { selectHangs } from '../survey/orderers.ts';
 import { type ConfiguredPart, listConfiguredDatabasesWithInvariants } from '../survey/parts.ts';
 import { pollWaits } from '../survey/waits.ts';
 

@@ -5,6 +5,13 @@ import { DONE, guardSteps, notDone, type StepCheck } from '#core/restore/steps.t
 import { mapConcurrent } from '#io/async/map-concurrent.ts';
 import { DatabaseUnavailable } from '#io/postgres/errors.ts';
 import { admitsNoClient } from '#io/postgres/failures.ts';
+import {
+  addAgreements,
+  buildSequencerSteps,
+  describeRejections,
+  surroundStart,
+} from '#ledgers/canton/restore/steps/sequencers/steps.ts';
+import { resolveSynchronizers } from '#ledgers/canton/restore/steps/sequencers/synchronizers.ts';
 import { type Context, findConfiguredContext } from '../../shared/context.ts';
 import type { KindSteps, Recovering } from '../contracts/kind.ts';
 import type { RestoreLedger } from '../contracts/ledger.ts';
@@ -25,8 +32,6 @@ import { buildNeighborGuards } from './neighbors.ts';
 import { buildPointSteps } from './points.ts';
 import { buildCompareSteps, listPositionConditions } from './positions.ts';
 import { buildStopStep, listClientConditions, listProbeConditions, requireAlive, requireDown } from './running.ts';
-import { addAgreements, buildSequencerSteps, describeRejections, surroundStart } from './sequencers/steps.ts';
-import { resolveSynchronizers } from './sequencers/synchronizers.ts';
 import { buildStartupSteps, describeLostVetting } from './start.ts';
 import { describeEffort, summarizeRecovery } from './summary.ts';
 

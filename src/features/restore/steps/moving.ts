@@ -4,6 +4,7 @@ import type { StepCheck } from '#core/restore/steps.ts';
 import { byHand, cannotTell, DONE, notDone } from '#core/restore/steps.ts';
 import { GENERATION_ROLES, isOfEndedGeneration, isOutOfService } from '#core/sets/generations.ts';
 import type { Reading } from '#core/sets/positions.ts';
+import { checkOrdering, withSequencers } from '#ledgers/canton/restore/steps/ordering.ts';
 import type { Context } from '../../shared/context.ts';
 import type { RunState, Step } from '../contracts/recovery.ts';
 import { checkDeploymentUp } from '../deployment/control.ts';
@@ -11,7 +12,6 @@ import type { RecoveredNode } from '../deployment/node.ts';
 import { openRestoredDatabases } from '../deployment/node.ts';
 import { isDoneByHand } from '../shared/confirmations.ts';
 import { ignoreOutOfReach } from '../shared/unread.ts';
-import { checkOrdering, withSequencers } from './ordering.ts';
 
 export const hasPositions = ({ protocol }: RecoveredNode): boolean => protocol.laws.length > 0;
 

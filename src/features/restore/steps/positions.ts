@@ -15,6 +15,7 @@ import { byHand, cannotTell, DONE, notDone, type StepCheck } from '#core/restore
 import { quoteShellPath } from '#core/text/shell-quote.ts';
 import { mapConcurrent } from '#io/async/map-concurrent.ts';
 import { isDatabaseGone } from '#io/postgres/failures.ts';
+import { listOrderingConditions, noteRestoredBlocks } from '#ledgers/canton/restore/steps/ordering.ts';
 import { readRestoreLog } from '#vault/sets/backup-guard.ts';
 import { findNewestManifest } from '#vault/sets/newest.ts';
 import { DatabaseUnseen } from '../../shared/logins/database-access.ts';
@@ -33,7 +34,6 @@ import { findConflictsWithUnrestoredDatabases } from '../survey/other-nodes.ts';
 import { listConfiguredDatabasesWithInvariants } from '../survey/parts.ts';
 import { checkPlan, listComparedParts, omitManualComponents } from './check-restore.ts';
 import { hasPositions, type Position, readPositions } from './moving.ts';
-import { listOrderingConditions, noteRestoredBlocks } from './ordering.ts';
 
 export const RecoveryWouldFork = defineError('RecoveryWouldFork', 'violation', (forks: readonly string[]) => [
   `the network would fork: ${forks.join('; ')}`,

@@ -2,6 +2,7 @@ import { COMMANDS_STATE } from '#core/restore/notes/loop.ts';
 import type { Command, RestorePlan } from '#core/restore/plan.ts';
 import { byHand, cannotTell, DONE, guardSteps, notDone } from '#core/restore/steps.ts';
 import { type Changes, describeChanges, findChanges, getBackupInventory, isKnown } from '#core/rotation/inventory.ts';
+import { listSilenceConditions } from '#ledgers/canton/restore/steps/ordering.ts';
 import { SEQUENCER } from '#protocols/canton/orderer/pairs.ts';
 import { isCanton37OrLater, SCHEMA_NOTE } from '#protocols/canton/schema.ts';
 import type { RestoreLedger } from '../contracts/ledger.ts';
@@ -12,7 +13,6 @@ import { describeStopped, listPartialDirections } from '../deployment/partial-st
 import { requireNoLeftover, requireNotBegun, requireStillDone } from '../shared/conditions.ts';
 import { listKeyChangeDirections } from './key-changes.ts';
 import { buildMovingSteps, isCantonNode } from './moving.ts';
-import { listSilenceConditions } from './ordering.ts';
 import { checkStarted, isPartlyRunning, requireDown, requireNoOtherCopy, requireRunning } from './running.ts';
 
 const STAY_OFFLINE = byHand(

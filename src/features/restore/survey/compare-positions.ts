@@ -14,6 +14,12 @@ import { findUncomparedMembersOfRestoredSources, type OutsideMembers } from '#co
 import { getReadingIfKnown, isOrderOnly } from '#core/sets/positions.ts';
 import type { PostgresSource } from '#io/postgres/connection.ts';
 import { readRecoveryStatus } from '#io/postgres/wal/restored.ts';
+import {
+  findOrdererProblems,
+  type OrdererProblem,
+  type StartingDatabase,
+  toStartingDatabase,
+} from '#ledgers/canton/restore/survey/orderers.ts';
 import type { Context } from '../../shared/context.ts';
 import { openDatabase } from '../../shared/databases/database-readers.ts';
 import { findInRds } from '../../shared/databases/rds-database.ts';
@@ -23,7 +29,6 @@ import { prepareRestoredNode } from '../shared/archive.ts';
 import { listCompletedRestores, readUnmarkedRestoreTime } from '../shared/marks.ts';
 import { retryUnread } from '../shared/unread.ts';
 import { formatPartId } from '../shared/wording.ts';
-import { findOrdererProblems, type OrdererProblem, type StartingDatabase, toStartingDatabase } from './orderers.ts';
 import {
   type ConfiguredPart,
   listAffectedDatabases,

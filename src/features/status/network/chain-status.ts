@@ -7,11 +7,11 @@ import type { Assessment } from '#core/checks/findings.ts';
 import { ignoreError } from '#core/errors.ts';
 import { getAgeSeconds } from '#core/time/age.ts';
 import { ColdObject } from '#core/vault.ts';
+import { readCurrentRecoveryTime } from '#ledgers/ethereum/restore/recovery-time.ts';
 import { findNewestGenesisKey } from '#vault/chain/genesis.ts';
 import { readStoredOrDefaultSettings } from '#vault/chain/settings.ts';
 import type { ChainBackupStatus } from '../../backup/chain/status.ts';
 import type { VaultReads } from '../../checks/vault-reads.ts';
-import { readCurrentRecoveryTime } from '../../restore/ledgers/chain/recovery-time.ts';
 import type { VaultContext } from '../../shared/context.ts';
 import { getNodeAnswer, type NodeAnswer } from './answer.ts';
 

@@ -10,7 +10,7 @@ import { buildSealedChain, createMembers } from '#test/support/chain/sealed-chai
 import { buildToyChain } from '#test/support/chain/toy-chain.ts';
 import { buildBranch } from '#test/support/chain/toy-network.ts';
 import { runCli } from '#test/support/cli/cli.ts';
-import { password, startNodeWithAllKeys } from '#test/support/multichain.ts';
+import { password, startNodeWithAllKeys } from '#test/support/multichain/multichain.ts';
 import '#test/support/no-pauses.ts';
 import { generateKeys } from '#test/support/sets/toy-sets.ts';
 

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { zstdCompressSync } from 'node:zlib';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 import { NetworkName } from '#core/names.ts';
-import { readMark } from '#features/restore/ledgers/chain/datadir.ts';
+import { readMark } from '#ledgers/ethereum/restore/datadir.ts';
 import { createFolderVault } from '#local/folder/folder-vault.ts';
 import { installToyClient } from '#test/support/chain/toy-client.ts';
 import { createHistoryFixture, type HistoryFixture } from '#test/support/chain/toy-history.ts';

@@ -1,6 +1,6 @@
 import { describe, expect, test } from '@jest/globals';
 import { checkPositionInvariants } from '#features/checks/databases/positions.ts';
-import { splice } from '#protocols/splice/splice.ts';
+import { splice } from '#protocols/canton/splice/splice.ts';
 
 const PARTICIPANT = `PAR::p::1220${'0'.repeat(64)}`;
 const known = (role: string, name: string, value: string, identity: string | null = null) => ({

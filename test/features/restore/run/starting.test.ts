@@ -7,7 +7,7 @@ import type { CantonWorld } from '#test/support/restore/canton-world.ts';
 const World = await loadCantonWorld();
 const { buildStartSteps, describeLostVetting } = await import('#features/restore/steps/start.ts');
 const { selectClosingItems } = await import('#features/restore/steps/closing.ts');
-const { splice } = await import('#protocols/splice/splice.ts');
+const { splice } = await import('#protocols/canton/splice/splice.ts');
 const { canton } = await import('#protocols/canton/canton.ts');
 
 /** Each start has its gap before the first event. `onWait` is called when the run waits in it. */

@@ -1,7 +1,7 @@
 import { expect, test } from '@jest/globals';
 import type { Recovering } from '#features/restore/contracts/kind.ts';
 import { summarizeRecovery } from '#features/restore/steps/summary.ts';
-import { splice } from '#protocols/splice/splice.ts';
+import { splice } from '#protocols/canton/splice/splice.ts';
 
 const BACKUP_AT = '2026-11-01T00:00:00Z';
 const LOG_AT = '2026-11-01T03:00:00Z';

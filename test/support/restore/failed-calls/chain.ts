@@ -1,5 +1,5 @@
-import type { NamedNode } from '#features/restore/ledgers/chain/survey.ts';
 import { RpcUnavailable } from '#io/http/json-rpc-errors.ts';
+import type { NamedNode } from '#ledgers/ethereum/restore/survey.ts';
 import { KEYS } from '../../chain/validators.ts';
 import { ChainWorld, FORK } from '../chain-world.ts';
 import { type FailIfDue, interceptVault, type SweptRecovery } from './sweep.ts';

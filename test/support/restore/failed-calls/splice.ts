@@ -1,7 +1,7 @@
 import { jest } from '@jest/globals';
 import type { Http } from '#io/http/http.ts';
 import { HostUnreachable } from '#io/http/http-errors.ts';
-import { readAppStatus } from '#protocols/splice/app-status.ts';
+import { readAppStatus } from '#protocols/canton/splice/app-status.ts';
 import { replaceExports } from '../replace-exports.ts';
 import type { SpliceWorld } from '../splice-world.ts';
 import type { SweptRecovery } from './sweep.ts';
@@ -17,7 +17,7 @@ const http: Http = async () => {
   return { status: (CantonWorld.current as SpliceWorld).askApp(), headers: new Map(), body: Buffer.alloc(0) };
 };
 const readFakeApp: typeof readAppStatus = (url, calls) => readAppStatus(url, { ...calls, http: () => http });
-await replaceExports('protocols/splice/app-status', { readAppStatus: readFakeApp });
+await replaceExports('protocols/canton/splice/app-status', { readAppStatus: readFakeApp });
 
 const { interceptCanton } = await import('./canton.ts');
 const { CantonWorld } = await import('../canton-world.ts');

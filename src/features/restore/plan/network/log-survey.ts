@@ -3,6 +3,7 @@ import { addTransitiveReaders, listAffectedPartsReadersFirst } from '#core/resto
 import { addPointInTimeStates, expandLostComponents } from '#core/restore/points.ts';
 import type { Context } from '#features/shared/context.ts';
 import { UsageError, warnOfIgnoredOptions } from '#features/shared/usage-error.ts';
+import { readSynchronizerParts } from '#ledgers/canton/restore/plan/synchronizers.ts';
 import { getProtocol } from '#protocols/registry.ts';
 import { assertSupportedRequest, type RestorePlanRequest } from '../../contracts/request.ts';
 import { mapPartIdsToWalArchiveServers, type Points, resolveRestorePoints } from '../../kinds/points.ts';
@@ -14,7 +15,6 @@ import {
   resolvePartIds,
 } from '../../survey/parts.ts';
 import type { PartWithoutSetStates } from '../../survey/stored-sets.ts';
-import { readSynchronizerParts } from '../synchronizers.ts';
 import type { NetworkSurvey } from './survey.ts';
 
 /** A loss that takes back a server whose log pgBackRest has archived. */

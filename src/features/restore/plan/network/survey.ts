@@ -3,6 +3,7 @@ import { addPointInTimeStates, expandLostComponents } from '#core/restore/points
 import { VaultUnavailable } from '#core/vault.ts';
 import { createViolation } from '#core/verify/proof.ts';
 import type { Context } from '#features/shared/context.ts';
+import { listDatabaseIds, readSynchronizers } from '#ledgers/canton/restore/survey/sequencers.ts';
 import { getProtocol } from '#protocols/registry.ts';
 import type { Backup } from '#vault/sets/catalogue.ts';
 import { toVerifiedSet } from '#vault/verify/verified-set.ts';
@@ -10,7 +11,6 @@ import type { RestorePlanRequest } from '../../contracts/request.ts';
 import { mapPartIdsToWalArchiveServers, mapPointsByComponent, resolveRestorePoints } from '../../kinds/points.ts';
 import { readEveryByte } from '../../survey/candidates.ts';
 import { listConfiguredDatabasesWithInvariants, listInvariants, resolvePartIds } from '../../survey/parts.ts';
-import { listDatabaseIds, readSynchronizers } from '../../survey/sequencers.ts';
 import { selectStartedParts } from '../../survey/started-parts.ts';
 import type { SurveyOptions } from '../../survey/stored-sets.ts';
 import { surveyAffectedParts } from '../../survey/survey-parts.ts';

@@ -1,0 +1,69 @@
+import { statSync } from 'node:fs';
+import { tryParseJson } from '#core/parsing/json.ts';
+import { LIGHTNINGD_ARGS } from '#core/restore/notes/ledgers.ts';
+import type { PlannedSet, RunState } from '#features/restore/contracts/recovery.ts';
+import { hasPart, readPart } from '#features/restore/steps/wallet.ts';
+import { getDatabasePath, getLastOptionValue, type LightningdConfig } from '#protocols/lightning/lightningd-config.ts';
+import { createLightningRpc, type LightningRpc } from '#protocols/lightning/rpc.ts';
+import { StoredSettings } from '#protocols/lightning/settings.ts';
+import { listFolderArgs, loadConfiguredNode, loadLightningdConfig } from '../replication/use-cases/local-node.ts';
+import { readStatusOnce } from '../replication/use-cases/replica-copy.ts';
+import { isPostgresWallet, parseWallet, type Wallet } from '../replication/wallet/address.ts';
+
+/** A backup, and the network folder that it is restored into. */
+export interface LightningTarget extends PlannedSet {
+  readonly folder: string;
+  readonly isClosing: boolean;
+}
+
+export const getNodeId = ({ manifest }: LightningTarget): string | undefined => manifest.facts['hsm-secret.node'];
+
+export const isDatabaseExternal = ({ manifest }: LightningTarget): boolean =>
+  manifest.facts['settings.database'] === 'external';
+
+export const getArgs = ({ notes }: RunState, { folder }: LightningTarget): string[] => [
+  ...(notes.get(LIGHTNINGD_ARGS) ?? listFolderArgs(folder, [])),
+];
+
+export const readConfig = (run: RunState, target: LightningTarget): Promise<LightningdConfig> =>
+  loadLightningdConfig(run.ctx, getArgs(run, target), run.root);
+
+export const readStoredSettings = async (
+  run: RunState,
+  target: LightningTarget,
+): Promise<StoredSettings | undefined> =>
+  hasPart(target, 'settings') ? StoredSettings.parse(tryParseJson(await readPart(run, target, 'settings'))) : undefined;
+
+export const WALLET_ARG = '--wallet=';
+
+/** The `wallet` that lightningd has once the files are restored. They never replace a config that is in place. */
+export async function readWalletOption(run: RunState, target: LightningTarget): Promise<string | undefined> {
+  const { args = [], files = {} } = (await readStoredSettings(run, target)) ?? {};
+  const given = args.findLast((arg) => arg.startsWith(WALLET_ARG))?.slice(WALLET_ARG.length);
+  // oxlint-disable-next-line ledgerhold/no-dropped-failure -- the second read throws its failure
+  const { options } = await loadLightningdConfig(run.ctx, listFolderArgs(target.folder, args), run.root).catch(() =>
+    readConfig(run, target),
+  );
+  const inPlace = getLastOptionValue(options, 'wallet');
+  const stored = Object.values(files).flatMap((text) =>
+    [...text.matchAll(/^wallet=(.*\S)/gm)].map(([, value]) => value),
+  );
+  // After a failover, the old command line still names the lost server.
+  const hasMoved = isPostgresWallet(given) && isPostgresWallet(inPlace) && !stored.includes(inPlace);
+  return hasMoved ? inPlace : (given ?? inPlace ?? stored.at(-1));
+}
+
+export const readWallet = async (run: RunState, target: LightningTarget): Promise<Wallet> =>
+  parseWallet(await readWalletOption(run, target), target.folder);
+
+/** A start that the plugin has refused leaves an empty file, which is none. */
+export const hasDatabase = async (run: RunState, target: LightningTarget): Promise<boolean> =>
+  (statSync(getDatabasePath(await readConfig(run, target)), { throwIfNoEntry: false })?.size ?? 0) > 0;
+
+export const openRpc = ({ ctx }: RunState, target: LightningTarget): LightningRpc =>
+  createLightningRpc(target, ctx.signal);
+
+export async function readReplica(run: RunState, target: LightningTarget) {
+  const node = await loadConfiguredNode(run.ctx, getArgs(run, target));
+  return { ...node, status: await readStatusOnce(await node.connect()) };
+}

@@ -1,4 +1,0 @@
-import { MULTICHAIN_RECOVERIES } from '#test/support/restore/failed-calls/multichain.ts';
-import { testFailedCalls } from '#test/support/restore/failed-calls/sweep.ts';
-
-testFailedCalls(MULTICHAIN_RECOVERIES);

@@ -1,0 +1,77 @@
+import { chownSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
+import { DatabaseSync } from 'node:sqlite';
+import { beforeEach, expect, test } from '@jest/globals';
+import type { Replica } from '#ledgers/lightning/replication/connect.ts';
+import { createWorld, DATABASE, folder } from '#test/support/lightning/lightning-lab.ts';
+import type { LightningWorld as World } from '#test/support/lightning/lightning-world.ts';
+
+let world: World;
+beforeEach(() => {
+  world = createWorld();
+});
+
+const run = () => world.commands.run({ timeoutSeconds: 0, staySeconds: 0 });
+
+test('a lightningd with another node’s id never counts as started', async () => {
+  const other = `02${'ab'.repeat(32)}`;
+  world.startForRun = () => world.listen(other, true);
+  expect(await run()).toMatchObject({ step: { id: 'start-node' }, detail: `another node runs there: ${other}` });
+});
+
+test.each([
+  ['the empty database of a refused start', () => writeFileSync(world.path(DATABASE), '')],
+  ['a damaged database', () => writeFileSync(world.path(DATABASE), 'damaged')],
+  ['a copy of the old disk', () => world.copyOldDisk()],
+])('the old Lightning node is locked out although the folder has %s', async (_, prepare) => {
+  prepare();
+  expect(await run()).toBeUndefined();
+  expect(world.replica.lease).toBe(2);
+  expect(world.explainNotRecovered()).toBeUndefined();
+});
+
+test('the empty database of a start during the download is set aside', async () => {
+  const connect = world.connect.bind(world);
+  world.connect = () => ({
+    ...connect(),
+    download: async (file) => {
+      await world.start();
+      return (connect() as Replica).download(file);
+    },
+  });
+  expect(await run()).toBeUndefined();
+  expect(world.explainNotRecovered()).toBeUndefined();
+  expect(readdirSync(folder)).toContainEqual(expect.stringContaining(`${DATABASE}.set-aside-`));
+});
+
+test('a fresh Lightning identity is set aside only after a yes, and is kept', async () => {
+  await world.start();
+  const fresh = ['hsm_secret', DATABASE].map((name) => readFileSync(world.path(name)));
+  const before = readdirSync(folder);
+  await expect(run()).rejects.toMatchObject({ name: 'FreshIdentity' });
+  expect(readdirSync(folder)).toEqual(before);
+  world.maySetAside = true;
+  expect(await run()).toBeUndefined();
+  const kept = readdirSync(folder)
+    .filter((name) => name.includes('.set-aside-'))
+    .sort();
+  expect(kept.map((name) => readFileSync(world.path(name)))).toEqual(fresh);
+});
+
+test('another Lightning node that has channels is never set aside', async () => {
+  await world.start();
+  using database = new DatabaseSync(world.path(DATABASE));
+  database.exec('CREATE TABLE channels AS SELECT 1');
+  world.maySetAside = true;
+  await expect(run()).rejects.toThrow('which has channels');
+});
+
+(process.getuid?.() === 0 ? test : test.skip)(
+  'what root restores belongs to the owner of the folder (needs root)',
+  async () => {
+    world.startForRun = async () => {};
+    chownSync(folder, 1234, 1234);
+    await run();
+    expect(readdirSync(folder)).toContain(DATABASE);
+    expect(readdirSync(folder).filter((name) => statSync(world.path(name)).uid !== 1234)).toEqual([]);
+  },
+);
