@@ -6,6 +6,7 @@ import { describeError } from '#features/shared/errors/describe-error.ts';
 import { Interrupted } from '#features/shared/errors/interrupted.ts';
 import { createFlushableOutput } from '#io/streams/output.ts';
 import { endProcess } from '#io/threads/stuck-calls.ts';
+import { LEDGERS } from '#ledgers/table.ts';
 
 const abort = new AbortController();
 process.on('SIGTERM', () => abort.abort(new Interrupted('SIGTERM')));
@@ -14,6 +15,7 @@ const stdout = createFlushableOutput(process.stdout);
 const log = (line: object): void => stdout.write(`${JSON.stringify(line)}\n`);
 const base: BaseContext = {
   actor: 'Fargate',
+  ledgers: LEDGERS,
   clock: { now: () => new Date() },
   signal: abort.signal,
   // PostgreSQL and a chain's client have no use for the task's role.

@@ -1,10 +1,15 @@
 import { writeFileSync } from 'node:fs';
+import { basename } from 'node:path';
 import { ledgers } from '#protocols/ledgers.ts';
+import { listLedgerFolders, toCamelCase } from './list-ledger-folders.ts';
 
 const HEAD = '// Written by `npm run generate` from src/protocols/ledgers.ts.\n';
 
-/** `splice-sv` is `spliceSv` in code. */
-const toCamelCase = (name: string): string => name.replaceAll(/-(.)/g, (_, letter: string) => letter.toUpperCase());
+const FOLDERS = new Map(listLedgerFolders('src/protocols').map((folder) => [basename(folder), folder]));
+
+/** `module` is a file in the ledger's folder, without its extension. */
+const renderExport = (name: string, suffix: string, module: string): string =>
+  `export { ${toCamelCase(name)}${suffix} } from '../${FOLDERS.get(name)}/${module}.ts';\n`;
 
 /**
  * Renders the generated list modules, by file path, for code that must not load all ledgers: workflow steps need only
@@ -12,22 +17,17 @@ const toCamelCase = (name: string): string => name.replaceAll(/-(.)/g, (_, lette
  */
 export function renderLedgerLists(): Readonly<Record<string, string>> {
   const names = ledgers.flatMap(({ keeps, name }) => (keeps === 'sets' ? [name] : [])).sort();
-  const orderings = names.map((name) => `export { ${toCamelCase(name)}Ordering } from '../${name}/ordering.ts';\n`);
-  const protocols = names.map((name) => `export { ${toCamelCase(name)} } from '../${name}/${name}.ts';\n`);
+  const orderings = names.map((name) => renderExport(name, 'Ordering', 'ordering'));
+  const protocols = names.map((name) => renderExport(name, '', name));
   const commands = ledgers.flatMap((ledger) => {
     if (ledger.keeps !== 'sets' || (ledger.commands ?? []).length === 0) return [];
     const names = ledger.commands?.map(({ name }) => `'${name}'`).join(', ');
-    const fields = [`title: '${ledger.protocol.title}'`, `commands: [${names}]`];
-    const line = `export const ${toCamelCase(ledger.name)} = { ${fields.join(', ')} };\n`;
-    // Wrap long lines as the formatter would.
-    return [
-      line.length <= 121 ? line : `export const ${toCamelCase(ledger.name)} = {\n  ${fields.join(',\n  ')},\n};\n`,
-    ];
+    return `export const ${toCamelCase(ledger.name)} = { title: '${ledger.protocol.title}', commands: [${names}] };\n`;
   });
   const onAws = ledgers
     .flatMap((ledger) => (ledger.keeps === 'sets' && ledger.onAws !== undefined ? [ledger.name] : []))
     .sort()
-    .map((name) => `export { ${toCamelCase(name)}OnAws } from '../${name}/on-aws.ts';\n`);
+    .map((name) => renderExport(name, 'OnAws', 'on-aws'));
   return {
     'src/protocols/lists/on-aws.ts': [HEAD, ...onAws].join(''),
     'src/protocols/lists/orderings.ts': [HEAD, ...orderings].join(''),

@@ -1,5 +1,6 @@
 import { isBuiltin } from 'node:module';
 import { matchesGlob } from 'node:path';
+import { checkProtocolImport } from './ledger-imports.ts';
 import { checkOrder } from './orders.ts';
 
 interface Layer {
@@ -66,10 +67,11 @@ const LAYERS: readonly Layer[] = [
   // The plugin runs next to lightningd on small machines, so it loads little.
   {
     files: 'src/ledgers/lightning/replication/{log,plugin,replica,restore,vault}/**',
-    imports: [...IO, ...selectFolders('vault', 'features/lightning')],
+    imports: [...IO, ...selectFolders('vault', 'ledgers/lightning/replication')],
     allowsPackage: isOrdinary,
   },
   { files: 'src/features/**', imports: FEATURES, allowsPackage: isOrdinary },
+  { files: 'src/ledgers/**', imports: [...FEATURES, ...selectFolders('ledgers')], allowsPackage: isOrdinary },
   // The page runs in a browser, so it takes only types and pure rules from the rest.
   {
     files: 'src/web/page/**',
@@ -92,7 +94,7 @@ const LAYERS: readonly Layer[] = [
   {
     files: 'src/cli/**',
     imports: [
-      ...selectFolders('cli', 'web', 'features', 'core', 'config', 'protocols'),
+      ...selectFolders('cli', 'web', 'ledgers', 'features', 'core', 'config', 'protocols'),
       'src/io/system/{new-space,user}.ts',
       ...KINDS,
     ],
@@ -141,5 +143,5 @@ export function checkImport({ file, target, isPackage, isTypeOnly }: Import): st
   // A contract names what its implementations take and return, such as each kind's options and result.
   const isTypeOfContract =
     isTypeOnly && file.startsWith('src/features/restore/contracts/') && target.startsWith('src/features/restore/');
-  return isTypeOfContract ? undefined : checkOrder(file, target);
+  return isTypeOfContract ? undefined : (checkOrder(file, target) ?? checkProtocolImport(file, target));
 }

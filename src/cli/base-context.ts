@@ -2,6 +2,7 @@ import { quoteShellArg, quoteShellPath } from '#core/text/shell-quote.ts';
 import type { BaseContext, CommandOptions } from '#features/shared/context.ts';
 import { resolveUserPath } from '#features/shared/system/paths.ts';
 import { readUserName } from '#io/system/user.ts';
+import { LEDGERS } from '#ledgers/table.ts';
 import { type CliContext, CONFIG_VARIABLE, DEFAULT_CONFIG } from './command.ts';
 import { LINE_EVERY_MS } from './render/progress.ts';
 
@@ -12,6 +13,7 @@ import { LINE_EVERY_MS } from './render/progress.ts';
 export const createBaseContext = (cli: CliContext): BaseContext => ({
   actor: readUserName(),
   stack: cli.flags.stack,
+  ledgers: LEDGERS,
   clock: cli.clock,
   convertFileTime: cli.convertFileTime,
   signal: cli.signal,

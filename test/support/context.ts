@@ -10,6 +10,7 @@ import {
   type VaultAccess,
   type VaultContext,
 } from '#features/shared/context.ts';
+import { LEDGERS } from '#ledgers/table.ts';
 import { readTestTime, toTestTime } from './clock.ts';
 
 export interface TestContextOptions extends Partial<Pick<BaseContext, 'clock' | 'signal'>> {
@@ -28,6 +29,7 @@ export const createTestContext = ({
   ...ports
 }: TestContextOptions): BaseContext => ({
   actor: 'tester',
+  ledgers: LEDGERS,
   clock: ports.clock ?? { now: readTestTime },
   convertFileTime: toTestTime,
   signal: ports.signal ?? new AbortController().signal,

@@ -2,6 +2,7 @@ import { omitSecretVariables } from '#config/secrets.ts';
 import type { Clock, ConvertFileTime, Decryption } from '#core/ports.ts';
 import type { Vault } from '#core/vault.ts';
 import type { LoadedConfig } from './config.ts';
+import type { LedgerTable } from './ledger-table.ts';
 import type { DatabaseAccess } from './logins/database-access.ts';
 import { readConfigPublicKeys, readPublicKeys } from './signing-keys.ts';
 import type { Invocation } from './system/invocation.ts';
@@ -45,6 +46,7 @@ export interface BaseContext {
   readonly isRehearsal?: boolean;
   /** Present only in the Lambda of the recovery workflow. */
   readonly invocation?: Invocation | undefined;
+  readonly ledgers: LedgerTable;
   readonly clock: Clock;
   readonly convertFileTime?: ConvertFileTime | undefined;
   /** When it aborts, the use case stops its work cleanly and rejects. */

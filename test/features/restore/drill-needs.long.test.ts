@@ -19,6 +19,7 @@ import { createTestKey, testRestore } from '#features/restore/drill/keyless-test
 import { previewRecovery } from '#features/restore/run/preview.ts';
 import { createContext } from '#features/shared/context.ts';
 import { createAgeDecryption, generateAgeIdentity } from '#io/crypto/age.ts';
+import { LEDGERS } from '#ledgers/table.ts';
 import { deriveNodeId } from '#protocols/lightning/secret.ts';
 import { getProtocol } from '#protocols/registry.ts';
 import { indexBlocks } from '../../fakes/chain/blocks.ts';
@@ -295,6 +296,7 @@ describe('a need that a backup lacks fails the scheduled test as it fails the re
     for (const hours of [2, 4]) {
       const clock = { now: () => new Date(Date.now() + hours * 3_600_000) };
       const machine = {
+        ledgers: LEDGERS,
         environment: env,
         elapsed: () => 0,
         dir: at(`in-${hours}`),

@@ -1,5 +1,6 @@
 import { expect, test } from '@jest/globals';
 import { drillSet } from '#features/restore/drill/drill-set.ts';
+import { LEDGERS } from '#ledgers/table.ts';
 import { createNotedNode } from '../../support/sets/noted-node.ts';
 
 test.each([
@@ -13,6 +14,7 @@ test.each([
   const test = drillSet('toy-1', seq, {
     ...node,
     signal: stop.signal,
+    ledgers: LEDGERS,
     environment: {},
     dir: 'unused',
     elapsed: () => 0,

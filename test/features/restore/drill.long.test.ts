@@ -13,6 +13,7 @@ import { runDrill } from '#features/restore/drill/run-drill.ts';
 import { createAgeDecryption, generateAgeIdentity } from '#io/crypto/age.ts';
 import { type IsolatedServer, startIsolatedPostgres } from '#io/postgres/servers/isolated.ts';
 import { NoPostgresTools } from '#io/postgres/tool-folder.ts';
+import { LEDGERS } from '#ledgers/table.ts';
 import { createFolderVault } from '#local/folder/folder-vault.ts';
 import { getProtocol } from '#protocols/registry.ts';
 import { storeConfig } from '#vault/records/configs.ts';
@@ -45,6 +46,7 @@ describeWithPostgres('a restore test', () => {
     vault: fixture.vault,
     publicKeys: [fixture.keys.publicKey],
     lookupProtocol: getProtocol,
+    ledgers: LEDGERS,
     environment: process.env,
     startServer,
     dir: fixture.folder,

@@ -2,6 +2,7 @@ import { expect, test } from '@jest/globals';
 import { NetworkName, NodeName, Slot, toInstant } from '#core/names.ts';
 import type { Run } from '#features/restore/contracts/recovery.ts';
 import { readTestedConfig } from '#features/restore/loop/stored-config.ts';
+import { LEDGERS } from '#ledgers/table.ts';
 import { storeConfig } from '#vault/records/configs.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
 import { generateKeys } from '../../support/sets/toy-sets.ts';
@@ -31,7 +32,15 @@ test.each([
 
   const { need } = await readTestedConfig(
     { network, node, slot: Slot.parse('first'), sealedAt: at },
-    { vault, publicKeys: [publicKey], environment: {}, clock: { now: () => NOW }, dir: 'test', elapsed: () => 0 },
+    {
+      vault,
+      publicKeys: [publicKey],
+      ledgers: LEDGERS,
+      environment: {},
+      clock: { now: () => NOW },
+      dir: 'test',
+      elapsed: () => 0,
+    },
   );
   expect(await need.read({} as Run)).toMatchObject({ state });
 });
@@ -46,7 +55,7 @@ test.each([
   for (const name of storedNodes)
     await storeConfig(vault, signer, { network, nodes: [NodeName.parse(name)], storedAt: at, text: '', omitted: [] });
   const local = { config: { network, nodes: [], aws: {} } } as never;
-  const machine = { environment: {}, clock: { now: () => NOW }, dir: 'test', elapsed: () => 0 };
+  const machine = { ledgers: LEDGERS, environment: {}, clock: { now: () => NOW }, dir: 'test', elapsed: () => 0 };
 
   const { need } = await readTestedConfig(
     { network, node, slot: Slot.parse('first'), sealedAt: at },

@@ -4,6 +4,7 @@ import type { Clock } from '#core/ports.ts';
 import { advanceRecovery, type WorkflowReport } from '#core/restore/workflow.ts';
 import { parseStepInput, parseStepOutput } from '#core/step.ts';
 import { invokeRecovery } from '#features/restore/run/workflow/invoke.ts';
+import { LEDGERS } from '#ledgers/table.ts';
 import type { FakeExecution } from '../../fakes/aws/step-functions.ts';
 import { overrideFunction } from '../override.ts';
 import { startStack } from './rds-stack.ts';
@@ -37,7 +38,15 @@ export async function startWorkflowStack(options?: Parameters<typeof startStack>
     },
   };
   const journal = { note: () => {}, failure: () => {} };
-  const ports = { stack: 'Ledger', env: process.env, clock, journal, assess: async () => {}, staySeconds: 0 };
+  const ports = {
+    stack: 'Ledger',
+    env: process.env,
+    ledgers: LEDGERS,
+    clock,
+    journal,
+    assess: async () => {},
+    staySeconds: 0,
+  };
   let invocations = 0;
   const runExecution = async (execution: FakeExecution): Promise<WorkflowReport | undefined> => {
     const given = { execution: execution.arn, input: JSON.parse(execution.input) };

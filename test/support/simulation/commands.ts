@@ -2,6 +2,7 @@ import type { Assessment } from '#core/checks/findings.ts';
 import { LedgerholdError } from '#core/errors.ts';
 import { assessNetwork } from '#features/checks/assess.ts';
 import { type Context, createContext } from '#features/shared/context.ts';
+import { LEDGERS } from '#ledgers/table.ts';
 import { loadConfig } from './config.ts';
 import { switchToProcess } from './ports.ts';
 import { KILLED, Process } from './process.ts';
@@ -12,6 +13,7 @@ export function createSimulatedContext(sim: Simulation, clock: Process<Simulatio
   return createContext(
     {
       actor: 'operator',
+      ledgers: LEDGERS,
       clock,
       signal,
       childEnv: {},

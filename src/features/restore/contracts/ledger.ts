@@ -78,3 +78,9 @@ export interface RestoreLedger {
   /** What the record of a restore test must name although the test has not come to it. */
   readonly listUnreached?: (set: Manifest, steps: readonly DrillStep[]) => DrillStep[];
 }
+
+declare module '../../shared/ledger-table.ts' {
+  interface LedgerHooks {
+    readonly restore: RestoreLedger;
+  }
+}

@@ -75,6 +75,7 @@ async function runRecordedDrill(ctx: VaultContext, request: DrillRequest): Promi
     signal: ctx.signal,
     clock: ctx.clock,
     environment: ctx.childEnv,
+    ledgers: ctx.ledgers,
     elapsed: () => performance.now(),
     ...(request.onStep && { onStep: request.onStep }),
   };

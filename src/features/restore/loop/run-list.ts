@@ -31,6 +31,7 @@ export interface TestOptions extends StepOptions {
   readonly decrypt?: Decryption;
   /** For the installed programs and the logins. */
   readonly environment: NodeJS.ProcessEnv;
+  readonly ledgers: Context['ledgers'];
   readonly clock: Clock;
   readonly dir: string;
   /** This machine's config. No step gets it. */
@@ -57,6 +58,7 @@ export function createTestContext(options: TestOptions, network: Context['config
   const nowhere = { vault: { folder: 'no-vault', readOnly: true }, signing: { keyFile: 'no-key' } } as const;
   return {
     actor: 'a restore test',
+    ledgers: options.ledgers,
     clock: options.clock,
     signal: options.signal ?? new AbortController().signal,
     childEnv: options.environment,

@@ -12,6 +12,7 @@ import { noEncryption } from '#io/crypto/no-encryption.ts';
 import { withDatadirLock } from '#ledgers/ethereum/restore/datadir-lock.ts';
 import { drillChain } from '#ledgers/ethereum/restore/drill.ts';
 import { explainLackOfRoom } from '#ledgers/ethereum/restore/room.ts';
+import { LEDGERS } from '#ledgers/table.ts';
 import { createFolderJanitor, createFolderVault } from '#local/folder/folder-vault.ts';
 import { startFakeEthereumNode } from '#test/fakes/chain/ethereum-node.ts';
 import { buildToyChain, type ToyChain } from '#test/support/chain/toy-chain.ts';
@@ -233,6 +234,7 @@ describe('stored state', () => {
       publicKeys: [keys.publicKey],
       client: 'geth',
       places: { binary: at('toy-geth'), genesis: at('genesis.json'), args: [] },
+      ledgers: LEDGERS,
       environment: ENV,
       clock: { now: () => new Date() },
       elapsed: () => performance.now(),

@@ -13,6 +13,7 @@ import { requireStillDone } from '#features/restore/shared/conditions.ts';
 import { type DrillStep, getOverallOutcome } from '#features/restore/shared/drill-steps.ts';
 import { UsageError } from '#features/shared/usage-error.ts';
 import { DatabaseUnavailable, WrongPassword } from '#io/postgres/errors.ts';
+import { LEDGERS } from '#ledgers/table.ts';
 import { MemoryVault } from '#test/fakes/memory-vault.ts';
 
 const Away = defineError('Away', 'external');
@@ -211,6 +212,7 @@ describe('a restore test', () => {
   const options: TestOptions = {
     vault: new MemoryVault(),
     publicKeys: [],
+    ledgers: LEDGERS,
     environment: {},
     clock: { now: () => new Date(0) },
     dir: '/test',

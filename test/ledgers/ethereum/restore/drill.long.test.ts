@@ -5,6 +5,7 @@ import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import type { Vault } from '#core/vault.ts';
 import { startProgram } from '#io/process/program.ts';
 import { drillChain } from '#ledgers/ethereum/restore/drill.ts';
+import { LEDGERS } from '#ledgers/table.ts';
 import { createFolderVault } from '#local/folder/folder-vault.ts';
 import { backUpChain } from '#test/support/chain/backup.ts';
 import { startClique } from '#test/support/chain/clique.ts';
@@ -42,6 +43,7 @@ const drillOf = async ({ vault, genesis }: RealChain, binary: string, args: read
     publicKeys: [keys.publicKey],
     client: 'geth',
     places: { binary, genesis, args },
+    ledgers: LEDGERS,
     environment: {},
     clock: { now: () => new Date() },
     elapsed: () => performance.now(),

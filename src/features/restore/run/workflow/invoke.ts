@@ -31,6 +31,7 @@ export interface InvocationPorts extends Pick<Job, 'assess' | 'staySeconds'> {
   /** The stack that publishes the config. */
   readonly stack: string;
   readonly env: Environment;
+  readonly ledgers: BaseContext['ledgers'];
   readonly clock: Clock;
   readonly journal: Journal;
   /** Default: `INVOCATION_SECONDS`. */
@@ -99,7 +100,7 @@ async function runInvocation(
 
 async function openJob(
   execution: string,
-  { stack, env: lambdaEnv, clock, assess, staySeconds, seconds = INVOCATION_SECONDS }: InvocationPorts,
+  { stack, env: lambdaEnv, ledgers, clock, assess, staySeconds, seconds = INVOCATION_SECONDS }: InvocationPorts,
   cwd: string,
   report: BaseContext['report'],
 ): Promise<Omit<Job, 'input'>> {
@@ -111,6 +112,7 @@ async function openJob(
     actor: execution,
     stack,
     invocation,
+    ledgers,
     clock,
     signal: new AbortController().signal,
     childEnv: env,

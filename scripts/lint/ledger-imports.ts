@@ -1,0 +1,28 @@
+import { matchesGlob } from 'node:path';
+
+/** A chain is a storage model of the engine, so the engine may import Ethereum's formats. */
+const LEDGER_PROTOCOLS = 'src/protocols/{canton,lightning,multichain}/**';
+
+const PRODUCT = '{bin,lambdas,lib,src}/**';
+
+/** The ledgers' own folders, and the generated tables. */
+const OUTSIDE_ENGINE = [
+  'src/{cli/ledgers,ledgers}/**',
+  'src/protocols/{_template,canton,ethereum,lightning,multichain,lists}/**',
+  'src/protocols/ledgers.ts',
+];
+
+/**
+ * The files of the engine that import one ledger's protocol, because a hook would have only that one use. At most 20:
+ * prefer a hook in `src/protocols/contracts` or in a subject's `ledger.ts` to another line here.
+ */
+export const ENGINE_FILES_WITH_PROTOCOLS: readonly string[] = [];
+
+/** Explains why a file may not import a ledger's protocol. Returns undefined if it may, or imports something else. */
+export function checkProtocolImport(file: string, target: string): string | undefined {
+  if (!matchesGlob(target, LEDGER_PROTOCOLS) || !matchesGlob(file, PRODUCT)) return undefined;
+  if (ENGINE_FILES_WITH_PROTOCOLS.includes(file) || OUTSIDE_ENGINE.some((glob) => matchesGlob(file, glob)))
+    return undefined;
+
+  return `The engine knows no ledger. Reach ${target} through a hook, or move this code into src/ledgers.`;
+}

@@ -1,0 +1,3 @@
+import type { BackupLedger } from '#features/backup/ledger.ts';
+
+export const cantonBackup: BackupLedger = {};

@@ -1,0 +1,3 @@
+import type { ChecksLedger } from '#features/checks/ledger.ts';
+
+export const cantonChecks: ChecksLedger = {};

@@ -1,0 +1,3 @@
+import type { RestoreLedger } from '#features/restore/contracts/ledger.ts';
+
+export const cantonRestore: RestoreLedger = {};

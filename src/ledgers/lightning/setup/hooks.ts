@@ -1,0 +1,3 @@
+import type { SetupLedger } from '#features/setup/ledger.ts';
+
+export const lightningSetup: SetupLedger = {};
