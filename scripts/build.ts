@@ -1,5 +1,6 @@
+import { globSync } from 'node:fs';
 import { chmod, readdir, rm } from 'node:fs/promises';
-import { join, relative, resolve } from 'node:path';
+import { basename, join, relative, resolve } from 'node:path';
 import { type BuildOptions, build, type Metafile, type Plugin } from 'esbuild';
 import { QUICK_COMMANDS } from '#cli/fast-start.ts';
 import { listStepNames } from '#lib/bundle-step.ts';
@@ -22,6 +23,11 @@ const BUNDLED = new Set([
   'jsonc-parser',
   '@bufbuild/protobuf',
 ]);
+
+/** The programs that a ledger's node starts itself, by name. */
+const PLUGINS = Object.fromEntries(
+  globSync('bin/*-plugin.ts', { cwd: root }).map((file) => [`ledgerhold-${basename(file, '.ts')}`, file]),
+);
 
 /** The package's `main` is UMD, whose imports esbuild cannot follow. */
 const JSONC_ALIAS = { 'jsonc-parser': './node_modules/jsonc-parser/lib/esm/main.js' };
@@ -52,7 +58,7 @@ const getCliBundleOptions = (dependencies: readonly string[], outdir: string): B
   entryPoints: {
     ledgerhold: 'bin/ledgerhold.ts',
     cli: 'bin/cli.ts',
-    'ledgerhold-lightning-plugin': 'bin/lightning-plugin.ts',
+    ...PLUGINS,
     'verify-file-worker': 'src/protocols/ethereum/verify-file-worker.ts',
     'seal-worker': 'src/protocols/ethereum/seals/seal-worker.ts',
     'copy-worker': COPY_WORKER,
@@ -89,7 +95,7 @@ const singleCommandPlugin = (commandModule: string): Plugin => ({
     onResolve({ filter: /^[.#].*\.ts$/ }, ({ importer, kind, path }) => {
       if (kind !== 'dynamic-import') return undefined;
       const target = join(root, resolveImport(relative(root, importer), path) ?? path);
-      const isOtherCommand = importer === join(folder, 'commands.ts') && target !== command;
+      const isOtherCommand = importer.startsWith(folder) && basename(importer) === 'commands.ts' && target !== command;
       return isOtherCommand ? { path: 'other-command', namespace: 'unused' } : { path: target, namespace: 'on-demand' };
     });
     onLoad({ filter: /./, namespace: 'on-demand' }, ({ path }) => {
@@ -164,8 +170,7 @@ async function main(): Promise<void> {
   emitWorkflows(join(dist, 'workflows'));
   await build(getCdkBundleOptions(Object.keys(manifest.peerDependencies), dist));
   await (await import('./result-types.ts')).writeResultTypes(dist);
-  // lightningd starts it as a program.
-  await chmod(join(dist, 'ledgerhold-lightning-plugin.js'), 0o755);
+  for (const name of Object.keys(PLUGINS)) await chmod(join(dist, `${name}.js`), 0o755);
   // Only the published package needs these folders: a checkout uses the sources.
   for (const folder of ['lambdas', 'dump-image', 'drill-image', 'types'])
     await rm(join(dist, folder), { recursive: true, force: true });

@@ -10,7 +10,7 @@ export const toCamelCase = (name: string): string =>
 
 /** The folders below `home` that have a `ledger.ts`, without the template and the interface. */
 export const listLedgerFolders = (home: string): string[] =>
-  globSync('**/ledger.ts', { cwd: join(ROOT, home), exclude: ['_template', 'contracts', '*/restore'] })
+  globSync('**/ledger.ts', { cwd: join(ROOT, home), exclude: ['_template', 'contracts'] })
     .map(dirname)
     .sort();
 
@@ -21,7 +21,13 @@ function renderTable(home: string, suffix: string, typeImport: string, declarati
   return [HEAD, typeImport, ...imports, `\n${declaration} = [\n`, ...entries, '];\n'].join('');
 }
 
-/** Renders the table of each home, by file path. A ledger is added or removed with its folders. */
+/** Re-exports a module from each folder of `src/cli/ledgers` that has it. */
+function renderExports(module: string, prefix: string): string {
+  const files = globSync(`*/${module}`, { cwd: join(ROOT, 'src/cli/ledgers') }).sort();
+  return [HEAD, ...files.map((file) => `export * from '${prefix}/${file}';\n`)].join('');
+}
+
+/** Renders the tables, by file path. A ledger is added or removed with its folders. */
 export const renderLedgerTables = (): Readonly<Record<string, string>> => ({
   'src/protocols/ledgers.ts': renderTable(
     'src/protocols',
@@ -35,6 +41,8 @@ export const renderLedgerTables = (): Readonly<Record<string, string>> => ({
     "import type { LedgerTable } from '#features/shared/ledger-table.ts';\n",
     'export const LEDGERS: LedgerTable',
   ),
+  'src/cli/ledgers/table.ts': renderExports('commands.ts', '.'),
+  'scripts/ledger-results.ts': renderExports('results.ts', '#cli/ledgers'),
 });
 
 if (import.meta.main) {

@@ -36,6 +36,7 @@ export { AcceptedLossJson as AcceptedLossResult } from '#features/restore/apply/
 export { CatchUpJson as CatchUpResult } from '#features/restore/apply/catch-up.ts';
 export { ApplyJson as ApplyResult } from '#features/restore/apply/json.ts';
 export { RemoveJson as RemoveResult } from '#features/restore/apply/remove.ts';
+export { ChainCheckJson as ChainCheckResult } from '#features/restore/contracts/chain.ts';
 export { DrillJson as DrillResult } from '#features/restore/drill/json.ts';
 export { FailoverJson as FailoverResult } from '#features/restore/failover/json.ts';
 export { ExtractJson as ExtractResult } from '#features/restore/kinds/file/extract.ts';
@@ -91,17 +92,7 @@ export {
   RotationStatusJson as RotationStatusResult,
 } from '#ledgers/canton/rotation/json.ts';
 export { ChartProjectJson as ChartProjectResult } from '#ledgers/canton/setup/create-chart-project.ts';
-export { ChainCheckJson as ChainCheckResult } from '#ledgers/ethereum/restore/check.ts';
 export { RestoredKeyJson as RestoredKeyResult } from '#ledgers/ethereum/restore/restore-key.ts';
-export {
-  DatabaseRestoreJson as DatabaseRestoreResult,
-  PluginSetupJson as PluginSetupResult,
-  ReplicaHealthJson as ReplicaHealthResult,
-  ShipJson as ShipResult,
-  SnapshotJson as SnapshotResult,
-  StartCheckJson as StartCheckResult,
-} from '#ledgers/lightning/replication/use-cases/json.ts';
-export { RecordsJson as RecordsResult } from '#ledgers/lightning/replication/use-cases/records.ts';
 export {
   DataSnapshotJson as DataSnapshotResult,
   DeriveIdentitiesJson as DeriveIdentitiesResult,
@@ -110,4 +101,4 @@ export {
   RemoveSnapshotJson as RemoveSnapshotResult,
   RollForwardJson as RollForwardResult,
 } from '#protocols/canton/splice/disaster/json.ts';
-export { SyncStandbyJson as SyncStandbyResult } from '#protocols/multichain/fence/json.ts';
+export * from './ledger-results.ts';

@@ -16,7 +16,11 @@ const OUTSIDE_ENGINE = [
  * The files of the engine that import one ledger's protocol, because a hook would have only that one use. At most 20:
  * prefer a hook in `src/protocols/contracts` or in a subject's `ledger.ts` to another line here.
  */
-export const ENGINE_FILES_WITH_PROTOCOLS: readonly string[] = [];
+export const ENGINE_FILES_WITH_PROTOCOLS: readonly string[] = [
+  'src/cli/render/restore/check.ts',
+  'src/cli/render/restore/failover.ts',
+  'src/features/restore/survey/inventories.ts',
+];
 
 /** Explains why a file may not import a ledger's protocol. Returns undefined if it may, or imports something else. */
 export function checkProtocolImport(file: string, target: string): string | undefined {

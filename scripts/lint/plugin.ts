@@ -72,8 +72,8 @@ const noRegexInMatchObject: Rule = {
 
 /** An expression whose value is the name of a kind or a ledger. */
 const VARIANT_NAME = /(?:[tT]arget\??\.kind|[pP]rotocol(?:\??\.name)?)$/;
-/** The code of one kind or ledger. */
-const VARIANT_FILE = /^src\/(?:features\/restore\/(?:kinds|ledgers)\/[^/]+\/|core\/kinds\/(?!kinds?\.ts))/;
+/** The code of one kind. */
+const VARIANT_FILE = /^src\/(?:features\/restore\/kinds\/[^/]+\/|core\/kinds\/(?!kinds?\.ts))/;
 /** The format of a ledger's own plan. */
 const VARIANT_FORMAT = /^ledgerhold\/(?!network-).+-restore-plan\//;
 

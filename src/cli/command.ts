@@ -117,3 +117,10 @@ export interface ProgressView {
   /** Ends the view. */
   close(): Promise<void>;
 }
+
+export interface CommandEntry {
+  readonly name: string;
+  readonly summary: string;
+  /** Called only when the command is run, so that `--help` is fast. */
+  readonly load: () => Promise<CommandModule>;
+}

@@ -1,12 +1,6 @@
 import * as ledgers from '#protocols/lists/commands.ts';
-import type { CommandModule } from './command.ts';
-
-export interface CommandEntry {
-  readonly name: string;
-  readonly summary: string;
-  /** Called only when the command is run, so that `--help` is fast. */
-  readonly load: () => Promise<CommandModule>;
-}
+import type { CommandEntry } from './command.ts';
+import * as ownCommands from './ledgers/table.ts';
 
 const entry = (name: string, summary: string, load: CommandEntry['load']): CommandEntry => ({ name, summary, load });
 
@@ -20,11 +14,7 @@ export const COMMAND_GROUPS: Readonly<Record<string, readonly CommandEntry[]>> =
     ),
     entry('backup', 'take a backup now', () => import('./commands/sets/backup.ts')),
     entry('list', 'list the backups in the vault', () => import('./commands/sets/sets.ts')),
-    entry(
-      'restore',
-      'restore a node, test a restore, or extract one file',
-      () => import('./commands/restore/restore.ts'),
-    ),
+    entry('restore', 'restore a node, test a restore, or extract one file', () => import('./ledgers/restore.ts')),
     entry(
       'serve',
       'run scheduled backups, retention, copies and alarms on this machine',
@@ -134,18 +124,9 @@ export const COMMAND_GROUPS: Readonly<Record<string, readonly CommandEntry[]>> =
     ),
   ],
   'Other ledgers': [
-    entry(
-      'rotation',
-      'check that a Canton or Splice node’s new key is backed up before its old key is revoked',
-      () => import('./ledgers/canton/rotation.ts'),
-    ),
+    ...Object.values(ownCommands).flat(),
     ...Object.entries(ledgers).map(([name, { title, commands }]) =>
       entry(name, `commands for ${title}: ${commands.join(', ')}`, () => import('./commands/ledger-commands.ts')),
-    ),
-    entry(
-      'lightning',
-      'replicate and restore the database of a Core Lightning node',
-      () => import('./ledgers/lightning/lightning.ts'),
     ),
   ],
 };

@@ -11,6 +11,8 @@ type Loaders = { readonly [S in Subject]?: () => Promise<LedgerHooks[S]> };
 export interface LedgerEntry {
   /** The values of `protocol` in a config or manifest that belong to this ledger. */
   readonly protocols: readonly string[];
+  /** What `restore run --accept` takes for this ledger alone. */
+  readonly hazards?: readonly string[];
   readonly load: Loaders;
 }
 

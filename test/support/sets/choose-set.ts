@@ -1,5 +1,5 @@
 import { chooseRecovery } from '#features/restore/plan/choose.ts';
-import type { ChosenSet } from '#features/restore/plan/set-plan.ts';
+import type { ChosenSet } from '#features/restore/plan/plan-survey.ts';
 import { surveyWholeNode } from '#features/restore/survey/choose-set.ts';
 import type { RecoverySurvey, SurveyOptions } from '#features/restore/survey/stored-sets.ts';
 

@@ -7,7 +7,7 @@ import { applyRestoreByItself, assertChoiceMatchesPlan, readPlanToApply } from '
 import { ApplyJson, toApplyJson } from '#features/restore/apply/json.ts';
 import type { ApplyResult } from '#features/restore/contracts/results.ts';
 import type { ApplyRequest } from '#features/restore/contracts/target.ts';
-import { isOwnPlan } from '#features/restore/ledgers/ledgers.ts';
+import { isOwnPlan } from '#features/restore/ledgers/own-restore.ts';
 import { fetchLastPlan } from '#features/restore/run/plans.ts';
 import { LOCKED_OUT } from '#features/restore/shared/errors.ts';
 import { LOW_DISK } from '#features/restore/shared/room.ts';

@@ -1,7 +1,8 @@
 import type { Command } from 'commander';
 import { Sha256 } from '#core/names.ts';
 import { countRestoredCounterparties } from '#features/checks/nodes/counterparties.ts';
-import { getOwnRestore, isOwnPlan, RESTORE_LEDGERS } from '#features/restore/ledgers/ledgers.ts';
+import { ChainCheckJson } from '#features/restore/contracts/chain.ts';
+import { isOwnPlan, loadOwnRestore } from '#features/restore/ledgers/own-restore.ts';
 import { RestoreCheckJson, toRestoreCheckJson } from '#features/restore/run/check-json.ts';
 import { checkRecoverySteps } from '#features/restore/run/check-steps.ts';
 import { fetchLastPlan } from '#features/restore/run/plans.ts';
@@ -10,12 +11,12 @@ import { readPlanFile } from '#features/restore/shared/plan-file.ts';
 import { checkNodeWithoutPlan } from '#features/restore/steps/check-node.ts';
 import { checkRestoredNetwork } from '#features/restore/steps/check-restore.ts';
 import type { VaultAccess } from '#features/shared/context.ts';
+import { loadHooks } from '#features/shared/ledger-table.ts';
 import { UsageError } from '#features/shared/usage-error.ts';
-import { ChainCheckJson } from '#ledgers/ethereum/restore/check.ts';
 import { createBaseContext } from '../../base-context.ts';
 import type { CliContext, CommandResult, HandlerFactory } from '../../command.ts';
-import { formatChainCheck } from '../../ledgers/ethereum/render/check-chain.ts';
 import { formatCounterparties, formatRestoreCheck } from '../../render/restore/check.ts';
+import { formatChainCheck } from '../../render/restore/check-chain.ts';
 import { formatCheckedSteps } from '../../render/restore/run.ts';
 import { formatBulletSectionIfAny } from '../../render/restore/steps.ts';
 import { loadRestoreContext, loadRestoreVaultContext } from './context.ts';
@@ -83,7 +84,7 @@ async function runRestoreCheck(
   const plan = await readPlanFile(createBaseContext(cli), file);
   if (isOwnPlan(plan)) {
     const ctx = await loadRestoreVaultContext(cli, { vault: plan.vault });
-    const result = await getOwnRestore(plan).check(ctx, { plan, rpc, wait });
+    const result = await (await loadOwnRestore(ctx)).check(ctx, { plan, rpc, wait });
     const steps = rpc === undefined ? await checkRecoverySteps(ctx, file) : [];
     const text = [...formatChainCheck(result, plan, cli.renderAdvice), ...formatCheckedSteps(steps, cli.renderAdvice)];
     return { ...OUTCOMES[result.status], data: { ...result, steps }, schema: ChainCheckJson, text };
@@ -92,8 +93,8 @@ async function runRestoreCheck(
     throw new UsageError(`--rpc is for a chain, but ${file} is not a chain’s plan`, 'Leave it out.');
   const ctx = await loadRestoreContext(cli, access);
   // These ledgers have no positions to compare, so their steps give the verdict.
-  const own =
-    'protocol' in plan && RESTORE_LEDGERS[plan.protocol]?.buildRecovery ? await checkRecoverySteps(ctx, file) : [];
+  const ledger = 'protocol' in plan ? await loadHooks(ctx.ledgers, 'restore', plan.protocol) : undefined;
+  const own = ledger?.buildRecovery ? await checkRecoverySteps(ctx, file) : [];
   if (own.length > 0) {
     const isDone = own.every(({ state }) => state === 'done');
     const text = [

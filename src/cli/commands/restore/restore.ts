@@ -11,29 +11,10 @@ import {
   unblockBackupsAfterRestore,
 } from '#features/restore/run/resume.ts';
 import { readStoredNodePlans } from '#features/restore/run/workflow/stored-plans.ts';
-import { assertSetBelongsToNode } from '#features/restore/survey/choose-set.ts';
 import type { VaultAccess } from '#features/shared/context.ts';
-import {
-  DeduplicationJson,
-  type DeduplicationRequest,
-  toDeduplicationJson,
-  waitUntilDeduplicationWorks,
-} from '#ledgers/canton/restore/await-dedup.ts';
-import {
-  RestoredUsersJson,
-  type RestoreUsersRequest,
-  restoreUsers,
-  toRestoredUsersJson,
-} from '#ledgers/canton/restore/users.ts';
 import { createBaseContext } from '../../base-context.ts';
-import type { CliContext, CommandResult, HandlerFactory } from '../../command.ts';
+import type { CliContext, CommandModule, CommandResult, HandlerFactory } from '../../command.ts';
 import { loadContext } from '../../context.ts';
-import {
-  formatDeduplicationRestoredMessage,
-  formatDedupWaitProgress,
-} from '../../ledgers/canton/render/await-dedup.ts';
-import { formatRestoredUsers } from '../../ledgers/canton/render/users.ts';
-import { defineKey } from '../../ledgers/ethereum/key.ts';
 import { formatApproval } from '../../render/restore/approved.ts';
 import { formatRemovedCopies } from '../../render/restore/copy.ts';
 import { formatRemovedDatabases } from '../../render/restore/leftover-databases.ts';
@@ -48,9 +29,13 @@ import { defineExtractComponentCommand } from './only.ts';
 import { arrangeOptions, withOptionCheck } from './options.ts';
 import { definePlan } from './plan.ts';
 import { defineRun } from './run.ts';
-import { parseTolerance, TOLERANCE_OPTION } from './tolerance-option.ts';
 
-export function define(command: Command, unchecked: HandlerFactory): void {
+/** `ofLedgers`: each adds a ledger's own subcommands. */
+export function defineRestore(
+  command: Command,
+  unchecked: HandlerFactory,
+  ofLedgers: readonly CommandModule['define'][],
+): void {
   const act = withOptionCheck(command, unchecked);
   defineExtractComponentCommand(command, act);
   defineRun(command, act);
@@ -71,19 +56,7 @@ export function define(command: Command, unchecked: HandlerFactory): void {
     .option('--has-data', 'after a take-over: confirm that the node has all its data without a restore')
     .action(act(runResumeBackups));
   defineFailover(command, act);
-  defineKey(command, act);
-  command
-    .command('users')
-    .description('create the users, rights and parties that a restored Canton participant lacks; changes no others')
-    .option('--dry-run', 'compare, and change nothing')
-    .option('--caught-up', 'before Canton 3.6: confirm that it has caught up, so that parties are created too')
-    .action(act(runRestoreUsers));
-  command
-    .command('await-dedup')
-    .description('wait until a restored Canton participant rejects duplicates of earlier commands again')
-    .option('--stopped <time>', 'when the old participant was stopped, such as 2026-11-21T08:00; default: now')
-    .option(...TOLERANCE_OPTION)
-    .action(act(runAwaitDedup));
+  for (const defineSubcommands of ofLedgers) defineSubcommands(command, act);
   command
     .command('remove')
     .description('delete copies, or the old databases that restores have kept, as `status` lists them')
@@ -121,30 +94,6 @@ async function runResumeBackups(cli: CliContext, request: ResumeBackupsRequest):
   const exit = result.status === 'RESUMED' ? 0 : 5;
   const text = formatResumedBackups(result, cli.renderAdvice);
   return { exit, code: result.status, data: toResumedBackupsJson(result), schema: ResumedBackupsJson, text };
-}
-
-async function runRestoreUsers(cli: CliContext, flags: RestoreUsersRequest & VaultAccess): Promise<CommandResult> {
-  assertSetBelongsToNode(flags.node, flags.set);
-  const result = await restoreUsers(await loadRestoreContext(cli, flags), flags);
-  const exit = result.status === 'USERS_MISSING' ? 4 : 0;
-  const text = formatRestoredUsers(result, cli.clock.now());
-  return { exit, code: result.status, data: toRestoredUsersJson(result), schema: RestoredUsersJson, text };
-}
-
-interface AwaitDedupFlags extends Pick<DeduplicationRequest, 'node' | 'stopped'> {
-  readonly tolerance?: string;
-}
-
-async function runAwaitDedup(cli: CliContext, { tolerance, ...flags }: AwaitDedupFlags): Promise<CommandResult> {
-  const result = await waitUntilDeduplicationWorks(await loadContext(cli), {
-    ...flags,
-    toleranceSeconds: parseTolerance(tolerance),
-    onPending: (waits) => {
-      for (const line of formatDedupWaitProgress(waits)) cli.note(line);
-    },
-  });
-  const text = formatDeduplicationRestoredMessage(result);
-  return { exit: 0, code: 'DEDUPLICATES', data: toDeduplicationJson(result), schema: DeduplicationJson, text };
 }
 
 async function runRemove(cli: CliContext, _: unknown, names: readonly string[]): Promise<CommandResult> {

@@ -2,7 +2,6 @@ import { isChainNode } from '#config/order.ts';
 import { createPlanChecks } from '#features/checks/restore-plan.ts';
 import type { Recovery } from '#features/restore/contracts/recovery.ts';
 import type { RestorePlanRequest } from '#features/restore/contracts/request.ts';
-import { RESTORE_LEDGERS } from '#features/restore/ledgers/ledgers.ts';
 import type { RecoveryVault } from '#features/restore/run/fill.ts';
 import { describeLiveSchedulers } from '#features/restore/run/new-machine.ts';
 import { DEFAULT_TIMEOUT_SECONDS, type RunRequest } from '#features/restore/run/run.ts';
@@ -10,6 +9,7 @@ import { describeRunningNodes } from '#features/restore/run/running.ts';
 import { FenceMissing } from '#features/restore/shared/errors.ts';
 import type { FenceConfirmation } from '#features/restore/shared/fence-statement.ts';
 import type { Context, VaultAccess } from '#features/shared/context.ts';
+import { loadHooksOfAll } from '#features/shared/ledger-table.ts';
 import { warnOfIgnoredOptions } from '#features/shared/usage-error.ts';
 import type { CliContext } from '../../command.ts';
 import { loadContext } from '../../context.ts';
@@ -97,7 +97,9 @@ export async function warnBeforeRecovery(
   const nodes = ctx.config.nodes.filter(({ name }) => recovery.nodes.includes(name));
   if (!nodes.some(isChainNode)) {
     warnOfIgnoredOptions(ctx, pickChainOptions(choice), NO_CHAIN);
-    const usesFolder = nodes.some(({ protocol }) => RESTORE_LEDGERS[protocol]?.buildRecovery !== undefined);
+    const protocols = nodes.map(({ protocol }) => protocol);
+    const ledgers = await loadHooksOfAll(ctx.ledgers, 'restore', protocols);
+    const usesFolder = ledgers.some(({ buildRecovery }) => buildRecovery !== undefined);
     if (!usesFolder) warnOfIgnoredOptions(ctx, { datadir: flags.datadir }, 'no node is restored into a folder');
   }
 

@@ -11,7 +11,7 @@ import { LOCKED_OUT } from '#features/restore/shared/errors.ts';
 import { LOW_DISK } from '#features/restore/shared/room.ts';
 import { askForScheduler } from '#features/setup/scheduler-advice.ts';
 import { refuseOptions, UsageError, warnOfIgnoredOptions } from '#features/shared/usage-error.ts';
-import { CLOSE_CHANNELS } from '#ledgers/lightning/restore/files.ts';
+import { LEDGERS } from '#ledgers/table.ts';
 import { Seconds, SecondsOrZero } from '#protocols/schema/values.ts';
 import type { CliContext, CommandResult, HandlerFactory } from '../../command.ts';
 import { loadContext } from '../../context.ts';
@@ -40,7 +40,7 @@ export function defineRun(command: Command, act: HandlerFactory): void {
       new Option('--accept <hazard...>', 'restore despite these hazards').choices([
         ...ACCEPTABLE_HAZARDS,
         ...CHAIN_HAZARDS,
-        CLOSE_CHANNELS,
+        ...LEDGERS.flatMap(({ hazards = [] }) => hazards),
         LOCKED_OUT,
         LOW_DISK,
       ]),

@@ -1,7 +1,7 @@
 import { formatBytes } from '#core/text/format-bytes.ts';
 import { formatCount } from '#core/text/format-count.ts';
+import type { ChainPlanResult } from '#features/restore/contracts/chain.ts';
 import { formatTable, formatTimeAgo } from '#features/shared/format.ts';
-import type { ChainPlanResult } from '#ledgers/ethereum/restore/plan.ts';
 import { describePlannedTime } from '#ledgers/ethereum/restore/recovery-time.ts';
 import { LATE_NODE } from '#ledgers/ethereum/restore/steps.ts';
 import { CLIENT_COMMANDS, omitStandardHazards } from '#protocols/ethereum/restore/client-commands.ts';

@@ -1,9 +1,9 @@
 import type { WaitProgress } from '#core/restore/waits.ts';
 import { type CounterpartyCounts, describeCounterpartyCounts } from '#core/sets/commitments.ts';
 import { formatIsoMicroseconds } from '#core/text/format-counter.ts';
+import { selectHangs } from '#features/restore/shared/orderer-problems.ts';
 import { describeStepsForOutsideMembers, OUTSIDE_MEMBERS_TITLE } from '#features/restore/shared/wording.ts';
 import type { RestoreCheckResult } from '#features/restore/steps/check-restore.ts';
-import { selectHangs } from '#ledgers/canton/restore/survey/orderers.ts';
 import { CANNOT_START_GUIDE } from '#protocols/canton/orderer/messages.ts';
 import { AFTER_FAILOVER, formatOrdererWarnings } from './failover.ts';
 import { formatBulletSectionIfAny } from './steps.ts';

@@ -3,13 +3,13 @@ import type { FailoverPlan } from '#core/replication/failover-plan.ts';
 import type { Reading } from '#core/sets/positions.ts';
 import { formatCounter } from '#core/text/format-counter.ts';
 import type { FailoverResult } from '#features/restore/failover/failover.ts';
+import { type OrdererProblem, selectHangs } from '#features/restore/shared/orderer-problems.ts';
 import {
   describeStepsForOutsideMembers,
   describeWait,
   OUTSIDE_MEMBERS_TITLE,
 } from '#features/restore/shared/wording.ts';
 import { formatTable } from '#features/shared/format.ts';
-import { type OrdererProblem, selectHangs } from '#ledgers/canton/restore/survey/orderers.ts';
 import { CANNOT_START_GUIDE } from '#protocols/canton/orderer/messages.ts';
 import type { RenderAdvice } from '../../command.ts';
 import { formatBulletSectionIfAny, formatCommandSectionIfAny } from './steps.ts';

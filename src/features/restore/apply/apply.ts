@@ -12,7 +12,7 @@ import { openPlanVault } from '../../shared/vaults.ts';
 import type { ApplyResult } from '../contracts/results.ts';
 import type { ApplyRequest, Operation, RestoreTarget, SetJob } from '../contracts/target.ts';
 import { listKindsOfPlan, replaceClaims, waitForVolumeDatabases } from '../kinds/kinds.ts';
-import { getOwnRestore, isOwnPlan } from '../ledgers/ledgers.ts';
+import { isOwnPlan, loadOwnRestore } from '../ledgers/own-restore.ts';
 import { markRestored, markUndone } from '../records/adoption.ts';
 import { assertNotRunning, findOpenRecovery } from '../records/open-recovery.ts';
 import { ApprovalMissing, assertApproved } from '../shared/approval.ts';
@@ -55,8 +55,8 @@ function recordFork({ add }: Recording<VaultContext>, plan: AnyPlan, error: unkn
 
 async function runRequest(ctx: VaultContext, request: ApplyRequest): Promise<ApplyResult> {
   const { plan } = request;
-  assertRequestSuitsPlan(request);
-  if (isOwnPlan(plan)) return previewOrApply(getOwnRestore(plan).data, { ctx, plan, request });
+  await assertRequestSuitsPlan(ctx, request);
+  if (isOwnPlan(plan)) return previewOrApply((await loadOwnRestore(ctx)).data, { ctx, plan, request });
   warnOfIgnoredOptions(ctx, request.chain ?? {}, 'this plan does not restore a chain');
   const job = await prepareSetJob(requireConfig(ctx), plan, request);
   if (request.dryRun !== true) await assertNoWorkflowRunning(job);
@@ -86,7 +86,7 @@ async function restore(target: RestoreTarget<SetJob>, job: SetJob): Promise<Appl
 /** Reads a plan file, and rejects if the request does not suit it. Needs no config: the plan decides if one is needed. */
 export async function readPlanToApply(ctx: BaseContext, request: Omit<ApplyRequest, 'plan'>): Promise<AnyPlan> {
   const plan = await readPlan(ctx, request.planFile);
-  assertRequestSuitsPlan({ ...request, plan });
+  await assertRequestSuitsPlan(ctx, { ...request, plan });
   return plan;
 }
 
@@ -125,10 +125,10 @@ function requireUndo<Job>({ undo }: RestoreTarget<Job>): Operation<Job> {
   throw new UsageError(undo.whyNot, undo.remedy);
 }
 
-function assertRequestSuitsPlan(request: ApplyRequest): void {
+async function assertRequestSuitsPlan(ctx: BaseContext, request: ApplyRequest): Promise<void> {
   const { plan } = request;
   if (isOwnPlan(plan)) {
-    const { assertRequest, data } = getOwnRestore(plan);
+    const { assertRequest, data } = await loadOwnRestore(ctx);
     assertRequest(request);
     if (request.undo === true) requireUndo(data);
     return;

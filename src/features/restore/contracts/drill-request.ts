@@ -1,6 +1,6 @@
-import type { ClientOverrides } from '#ledgers/ethereum/restore/settings.ts';
 import type { StartRequest } from '../drill/start-options.ts';
 import type { TestOptions } from '../loop/run-list.ts';
+import type { ClientOverrides } from './chain.ts';
 import type { DrillOptions, SecondAccount } from './set-test.ts';
 
 export interface DrillRequest

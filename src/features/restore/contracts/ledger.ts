@@ -1,16 +1,18 @@
 import type { FailoverPlan } from '#core/replication/failover-plan.ts';
 import type { DatabasePlan } from '#core/restore/database-plan.ts';
 import type { Notice, RunFindings } from '#core/restore/notices.ts';
-import type { Command, RestorePlan } from '#core/restore/plan.ts';
+import type { RestorePlan } from '#core/restore/plan.ts';
 import type { Manifest } from '#core/sets/manifest.ts';
 import type { Vault } from '#core/vault.ts';
-import type { ChainCheck, ChainCheckRequest } from '#ledgers/ethereum/restore/check.ts';
-import type { ChainPlanResult } from '#ledgers/ethereum/restore/plan.ts';
+import type { ChainSet } from '#vault/chain/chain-set.ts';
 import type { Context, VaultContext } from '../../shared/context.ts';
 import type { RecoveredNode } from '../deployment/node.ts';
 import type { DrillResult, DrillStep } from '../shared/drill-steps.ts';
 import type { AnyPlan } from '../shared/plan-file.ts';
+import type { ChainCheck, ChainCheckRequest, ChainPlanResult } from './chain.ts';
 import type { CommonTestOptions, DrillRequest } from './drill-request.ts';
+import type { GroupRules } from './groups.ts';
+import type { OrderingRules } from './ordering.ts';
 import type { Recovery, RunState, Step, StepSource } from './recovery.ts';
 import type { RestorePlanRequest } from './request.ts';
 import type { ApplyRequest, RestoreTarget } from './target.ts';
@@ -47,10 +49,8 @@ export interface OwnBackup {
 
 /** The operations of a ledger with its own storage and plans. They need no config, and replace nothing. */
 export interface OwnRestore {
-  readonly format: OwnPlan['format'];
-  readonly listNodes: (ctx: VaultContext) => Promise<string[]>;
-  /** Undefined if the choice means none of this ledger's backups. */
-  readonly findBackup: (vault: Vault, choice: Pick<DrillRequest, 'node' | 'set'>) => Promise<OwnBackup | undefined>;
+  /** Without `set`, the node's newest. */
+  readonly openBackup: (vault: Vault, node: string, set: ChainSet | undefined) => OwnBackup;
   readonly buildRecovery: (source: StepSource, plan: OwnPlan, file: string) => Promise<Recovery>;
   /** Refuses wrong options before anything is opened. */
   readonly assertRequest: (request: ApplyRequest) => void;
@@ -63,12 +63,21 @@ export interface RestoreLedger {
   readonly own?: OwnRestore;
   /** The whole list, for a node that is not recovered as databases. */
   readonly buildRecovery?: (source: StepSource, plan: RestorePlan, file: string) => Promise<Recovery>;
-  readonly buildNeeds?: (source: StepSource, node: RecoveredNode, plan: DatabaseOrFailoverPlan) => Promise<LedgerNeeds>;
-  /** The command that starts only the participant, unconnected, if the deployment's own start cannot. That start undoes it. */
-  readonly buildOfflineStart?: (node: RecoveredNode) => Command | undefined;
-  /** Between the start of the node and that of its apps. */
-  readonly buildCatchUp?: (node: RecoveredNode, plan: Pick<RestorePlan, 'createdAt'>) => Step[];
-  /** What its own backups show to be missing after the restore of any node. */
+  /** Undefined if this node needs nothing but its data. */
+  readonly buildNeeds?: (
+    source: StepSource,
+    node: RecoveredNode,
+    plan: DatabaseOrFailoverPlan,
+  ) => Promise<LedgerNeeds> | undefined;
+  /** The steps that start one of `all`. Default: those of `buildUsualStart`. */
+  readonly buildStart?: (
+    node: RecoveredNode,
+    all: readonly RecoveredNode[],
+    plan: Pick<RestorePlan, 'createdAt'>,
+  ) => Step[];
+  readonly groups?: GroupRules;
+  readonly ordering?: OrderingRules;
+  /** What the ledger's other backups show to be missing after a restore. */
   readonly describeMissing?: (
     ctx: Context,
     plan: RestorePlan,

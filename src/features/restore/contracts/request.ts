@@ -1,8 +1,8 @@
 import type { AcceptableHazard } from '#core/restore/objections.ts';
-import type { ClientOverrides } from '#ledgers/ethereum/restore/settings.ts';
 import type { VaultContext } from '../../shared/context.ts';
 import { refuseOptions } from '../../shared/usage-error.ts';
 import type { RdsOptions } from '../kinds/rds/choices.ts';
+import type { ClientOverrides } from './chain.ts';
 import type { PointOptions } from './logs.ts';
 
 /** What to restore. Without any field: the newest usable set of the only node. */

@@ -1,7 +1,6 @@
 import type { ChainRestorePlan, Conflict, Survivor } from '#core/restore/chain-plan.ts';
 import type { RestorePlan } from '#core/restore/plan.ts';
 import type { FenceEvidence, Statement } from '#core/restore/takeover.ts';
-import type { RestoredChain } from '#ledgers/ethereum/restore/restore.ts';
 import type { UndoPreview } from '../kinds/dump/load/undo.ts';
 import type { NodeImport } from '../kinds/node/running-node.ts';
 import type { SnapshotsRestored } from '../kinds/rds/snapshots.ts';
@@ -14,6 +13,7 @@ import type {
   UndoneDatabase,
   VolumeDatabase,
 } from '../shared/outcomes.ts';
+import type { RestoredChain } from './chain.ts';
 
 /** `blocked`: the old node is still active, so the restore would be refused. `uncertain`: the restore could fail. */
 export type PreviewStatus = 'previewed' | 'blocked' | 'uncertain';

@@ -16,6 +16,7 @@ import { readSetRecoveryPoint } from '#vault/sets/recovery-point.ts';
 import type { LoadedConfig } from '../../shared/config.ts';
 import { type Context, findConfiguredContext } from '../../shared/context.ts';
 import { openDatabase } from '../../shared/databases/database-readers.ts';
+import { type LedgerHooks, loadHooks } from '../../shared/ledger-table.ts';
 import type { PreparedNode } from '../../shared/nodes.ts';
 import type { PlannedSet, StepSource } from '../contracts/recovery.ts';
 import { prepareRestoredNode } from '../shared/archive.ts';
@@ -28,6 +29,8 @@ import { readComposeSettings } from './query-deployment.ts';
 export interface RecoveredNode {
   readonly name: NodeName;
   readonly protocol: Protocol;
+  /** What its ledger adds to a recovery. Nodes of one ledger have the same object. */
+  readonly ledger: LedgerHooks['restore'];
   /** The databases and files that go back. */
   readonly parts: readonly { readonly component: string; readonly role: string }[];
   /** Empty if all of it is restored from archived WAL. */
@@ -70,9 +73,19 @@ export async function resolveRecoveredNode(
   const loaded = ctx ?? source.testConfig;
   const config = findSetNode(loaded, network, node.name);
   const deployment = loaded === undefined ? {} : resolveDeployment(loaded, config?.deployment);
+  const loadLedger = async ({ name }: Protocol) => (await loadHooks(source.ctx.ledgers, 'restore', name)) ?? {};
   if (ctx === undefined || config === undefined) {
     const protocol = getProtocol(node.sets[0]?.plan.protocol ?? 'canton');
-    return { ...node, protocol, config, prepared: undefined, deployment, control: buildNodeControl(deployment) };
+    const ledger = await loadLedger(protocol);
+    return {
+      ...node,
+      protocol,
+      ledger,
+      config,
+      prepared: undefined,
+      deployment,
+      control: buildNodeControl(deployment),
+    };
   }
   const names = new Map(node.sets.flatMap(({ plan }) => [...getDatabaseNamesByComponent(plan)]));
   const prepared = Object.keys(config.components).every((each) => names.has(each))
@@ -80,8 +93,15 @@ export async function resolveRecoveredNode(
     : await prepareNodeWithNewestSetFallback(ctx, config, source.vault);
   const composeEnvironment = await readComposeEnvironment(ctx, prepared, deployment);
   const control = buildNodeControl(deployment, composeEnvironment);
-  return { ...node, protocol: prepared.protocol, config, prepared, deployment, control, composeEnvironment };
+  const { protocol } = prepared;
+  const ledger = await loadLedger(protocol);
+  return { ...node, protocol, ledger, config, prepared, deployment, control, composeEnvironment };
 }
+
+/** Each ledger of the nodes, once. */
+export const listLedgers = (nodes: readonly RecoveredNode[]): RecoveredNode['ledger'][] => [
+  ...new Set(nodes.map(({ ledger }) => ledger)),
+];
 
 async function readComposeEnvironment(
   ctx: Context,

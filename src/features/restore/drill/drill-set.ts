@@ -10,16 +10,14 @@ import { addComparison, buildDrillRecord, CHECK_POSITIONS_STEP } from '#core/set
 import { getReadingIfKnown } from '#core/sets/positions.ts';
 import { sha256 } from '#io/crypto/digest.ts';
 import { parseMajorVersion } from '#io/postgres/tool-folder.ts';
-import { readTestedSequencers } from '#ledgers/canton/restore/drill/ordering-test.ts';
-import { listBackedUpParts } from '#protocols/canton/orderer/outlook.ts';
 import { getProtocol } from '#protocols/registry.ts';
 import { NO_HISTORY } from '#vault/sets/catalogue.ts';
 import { assertTestable, POSITIONS_MATCH, VERIFY_STEP } from '#vault/sets/test-outcome.ts';
 import { toVerifiedSet, type VerifiedSet } from '#vault/verify/verified-set.ts';
+import { loadHooks } from '../../shared/ledger-table.ts';
 import { TESTED } from '../contracts/recovery.ts';
 import type { DrillOptions, SetTest, TestPart } from '../contracts/set-test.ts';
 import { RESTORE_KINDS } from '../kinds/kinds.ts';
-import { RESTORE_LEDGERS } from '../ledgers/ledgers.ts';
 import { createTestContext, getTestRoot, type TemporaryTarget, testSteps } from '../loop/run-list.ts';
 import { readTestedConfig } from '../loop/stored-config.ts';
 import { buildRecovery } from '../plan/build-recovery.ts';
@@ -50,7 +48,8 @@ export async function drillSet(node: string, seq: number, options: DrillOptions)
   };
   const protocol = await runStep(VERIFY_STEP.name, runSetValidationStep, { kind: 'verify', began });
   const compared = protocol && (await testRecovery({ ...set, protocol }, steps, options));
-  steps.push(...(RESTORE_LEDGERS[set.manifest.value.protocol]?.listUnreached?.(set.manifest.value, steps) ?? []));
+  const ledger = await loadHooks(options.ledgers, 'restore', set.manifest.value.protocol);
+  steps.push(...(ledger?.listUnreached?.(set.manifest.value, steps) ?? []));
   const timed = steps.filter(({ name }) => name !== STAY_HEALTHY_STEP);
   const stored = compared === undefined ? steps : addComparison(steps, compared);
   return buildDrillRecord(set.manifest, { startedAt, endedAt: toInstant(options.clock.now()), steps: stored }, timed);
@@ -174,14 +173,11 @@ function openTemporaryServers(
   };
   const findHealthProblem = (body: string, url: string): string | undefined =>
     set.proof.protocol?.restore.findHealthProblem?.(body, { url, backup: set.manifest.value });
-  const readSequencers = () => {
-    const ends = [...set.proof.receipts].flatMap(([component, { end }]) =>
-      end ? [[component, end.value] as const] : [],
-    );
-    const backedUp = listBackedUpParts(set.manifest.value, new Map(ends), set.protocol);
-    return readTestedSequencers(backedUp, logins, options.environment);
+  const watchOrdering = async () => {
+    const ledger = await loadHooks(options.ledgers, 'restore', plan.protocol);
+    return ledger?.ordering?.watchTest(set, logins, options);
   };
-  const start = options.start && { ...options.start, findHealthProblem, readSequencers };
+  const start = options.start && { ...options.start, findHealthProblem, watchOrdering };
   const runStartStep: RunStep = (name, work) => runStep(name, work, { kind: 'start' });
   return {
     verify: async () => {

@@ -19,7 +19,7 @@ import { findValidConfig } from '../../shared/vaults.ts';
 import type { CommonTestOptions, DrillRequest } from '../contracts/drill-request.ts';
 import type { DrillOptions } from '../contracts/set-test.ts';
 import { getRestoreKind } from '../kinds/kinds.ts';
-import { findOwnBackup } from '../ledgers/ledgers.ts';
+import { findOwnBackup } from '../ledgers/own-restore.ts';
 import { estimateRestoredBytes, withDrillFolder } from '../shared/drill-folder.ts';
 import type { DrillResult } from '../shared/drill-steps.ts';
 import { applyDefaultNode, assertSetBelongsToNode } from '../survey/choose-set.ts';
@@ -80,7 +80,7 @@ async function runRecordedDrill(ctx: VaultContext, request: DrillRequest): Promi
     ...(request.onStep && { onStep: request.onStep }),
   };
   const resolved = { ...request, ...(node !== undefined && { node }), ...(dir !== undefined && { dir }) };
-  const own = await findOwnBackup(vault, resolved);
+  const own = await findOwnBackup(ctx, vault, resolved);
   const isOlder = own === undefined && (await namesOlderBackup(vault, resolved));
   const result = await (own?.test(ctx, resolved, options) ?? runSetDrill(ctx, resolved, options, second));
   const stored = await tryWriteDrillRecord(ctx, result, { isSecondAccount: second !== undefined, isOlder });

@@ -6,16 +6,8 @@ import { createGuardedHttp } from '#io/http/http.ts';
 import type { DatabaseLogin } from '#io/postgres/servers/isolated.ts';
 import { type ProgramGroup, startProgramGroup } from '#io/process/program-group.ts';
 import { splitShellWords } from '#io/process/shell-words.ts';
-import {
-  assertNoHang,
-  BLOCK_WAIT_SECONDS,
-  createHangWatch,
-  describeExpectedSilence,
-  describeOrdering,
-  NoNewBlock,
-  type TestedSequencer,
-} from '#ledgers/canton/restore/drill/ordering-test.ts';
 import { pause } from '#local/timers.ts';
+import type { OrderingWatch } from '../contracts/ordering.ts';
 import type { RunStep, StepOptions } from '../shared/drill-steps.ts';
 
 /** How a drill starts the node's software on the restored databases. */
@@ -32,8 +24,8 @@ export interface StartOptions {
   readonly findHealthProblem?: (body: string, url: string) => string | undefined;
   /** Called when the reason changes why the node is not healthy yet. */
   readonly onWaiting?: (problem: string) => void;
-  /** Reads the restored sequencers that must deliver a block. Called before the node starts. */
-  readonly readSequencers?: () => Promise<readonly TestedSequencer[]>;
+  /** Called before the node starts. Resolves to undefined if it need not order anything. */
+  readonly watchOrdering?: () => Promise<OrderingWatch | undefined>;
 }
 
 /** The software never became healthy, which can have many reasons. */
@@ -75,24 +67,24 @@ export async function runNodeSteps(
   let group: ProgramGroup | undefined;
   const stopNodeProcessGroup = () => void group?.stop();
   signal.addEventListener('abort', stopNodeProcessGroup, { once: true });
-  let sequencers: readonly TestedSequencer[] = [];
+  let ordering: OrderingWatch | undefined;
   try {
     await runStep('start the node', async () => {
       if (options.healthy !== undefined && (await fetchHealthProblem(options, signal)) === undefined)
         throw new HealthAddressInUse(options.healthy);
-      sequencers = (await options.readSequencers?.()) ?? [];
+      ordering = await options.watchOrdering?.();
 
       const began = elapsed();
       group = startProgramGroup(splitShellWords(options.command), options.cwd, environment);
-      await waitUntilHealthy(group, { ...options, sequencers }, elapsed, signal);
+      await waitUntilHealthy(group, { ...options, ordering }, elapsed, signal);
       return { value: undefined, text: `healthy after ${formatDuration(elapsed() - began)}` };
     });
     if (options.healthy === undefined) return;
 
-    if (sequencers.length > 0) {
+    if (ordering !== undefined) {
       await runStep(ORDERING_STEP, async () => {
-        const texts = group === undefined ? [] : await waitForBlocks(group, sequencers, elapsed, signal);
-        return { value: undefined, text: texts.join('; ') };
+        const text = await ordering?.waitForOrdering(async () => group && findEnd(group, signal));
+        return { value: undefined, text: text ?? '' };
       });
     }
 
@@ -118,18 +110,17 @@ function toLoginEnvironmentVariables(logins: ReadonlyMap<string, DatabaseLogin>)
 
 async function waitUntilHealthy(
   group: ProgramGroup,
-  options: StartOptions & { readonly sequencers: readonly TestedSequencer[] },
+  options: StartOptions & { readonly ordering: OrderingWatch | undefined },
   elapsed: StepOptions['elapsed'],
   signal: AbortSignal,
 ): Promise<void> {
   let problem: string | undefined;
   const giveUp = (why: string) =>
     new NodeNotStarted(problem === undefined ? why : `${why}, and ${problem}`, group.getOutputTail());
-  const findHang = createHangWatch(options.sequencers, elapsed);
   for (const deadline = elapsed() + START_TIMEOUT_SECONDS * 1000; elapsed() < deadline;) {
     const ended = await waitOneIntervalForExit(group, signal);
     if (ended === 0 && options.healthy === undefined) return;
-    await findHang(ended !== undefined);
+    await options.ordering?.assertNoHang(ended !== undefined);
     if (ended !== undefined) throw giveUp(`the command ended with ${ended}`);
     if (options.healthy === undefined) continue;
     const found = await fetchHealthProblem(options, signal);
@@ -140,35 +131,10 @@ async function waitUntilHealthy(
   throw giveUp(`not within ${START_TIMEOUT_SECONDS / 60} minutes`);
 }
 
-/** Resolves to one sentence for each sequencer. Only an expected silence may last beyond the time limit. */
-async function waitForBlocks(
-  group: ProgramGroup,
-  sequencers: readonly TestedSequencer[],
-  elapsed: StepOptions['elapsed'],
-  signal: AbortSignal,
-): Promise<string[]> {
-  const deadline = elapsed() + BLOCK_WAIT_SECONDS * 1000;
-  const texts: string[] = [];
-
-  for (const sequencer of sequencers) {
-    let text = await describeOrdering(sequencer);
-    while (text === undefined && elapsed() < deadline) {
-      const ended = await waitOneIntervalForExit(group, signal);
-      if (ended !== undefined) {
-        await assertNoHang(sequencers);
-        throw new NodeFellIll(`ended with ${ended}`, group.getOutputTail());
-      }
-      text = await describeOrdering(sequencer);
-    }
-
-    text ??= describeExpectedSilence(sequencer);
-    if (text === undefined) {
-      await assertNoHang(sequencers);
-      throw new NoNewBlock(sequencer);
-    }
-    texts.push(text);
-  }
-  return texts;
+/** Waits for one poll interval. Resolves to the error if the program has ended. */
+async function findEnd(group: ProgramGroup, signal: AbortSignal): Promise<Error | undefined> {
+  const ended = await waitOneIntervalForExit(group, signal);
+  return ended === undefined ? undefined : new NodeFellIll(`ended with ${ended}`, group.getOutputTail());
 }
 
 async function assertStaysHealthy(

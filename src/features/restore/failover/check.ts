@@ -9,7 +9,6 @@ import {
   parseDatabaseNameFromAddress,
 } from '#io/postgres/connection.ts';
 import { queryPromotionTime } from '#io/postgres/replication/promotion.ts';
-import { findOrdererProblems, toStartingDatabase } from '#ledgers/canton/restore/survey/orderers.ts';
 import { createDirectReader } from '#protocols/readers/database-reader.ts';
 import { getProtocol } from '#protocols/registry.ts';
 import type { LoadedConfig } from '../../shared/config.ts';
@@ -23,6 +22,7 @@ import {
   listInvariants,
   readCurrentPosition,
 } from '../survey/parts.ts';
+import { findOrderingProblems } from '../survey/starting-databases.ts';
 import { type PlannedWaits, queryWaitProgress } from '../survey/waits.ts';
 import { findMembersOutsideFailover, listPostRollbackWaits } from './follow-ups.ts';
 import { getComponentConfig, type Successor, tryReadSurvivorPosition } from './successors.ts';
@@ -88,7 +88,7 @@ export async function comparePositionsAfterFailover(
   const assessment = assessFailover(successors, invariants);
   const starting = successors.flatMap((each) => each.starting ?? []);
   return {
-    ...(options.checksOrderers === true && { orderers: await findOrdererProblems(starting, options) }),
+    ...(options.checksOrderers === true && { orderers: await findOrderingProblems(ctx, starting, options) }),
     forks: assessment.forks.map(({ text }) => text),
     open: [...open, ...assessment.open.map((each) => `${each.id}: ${each.text}`)],
     compared: assessment.compared,
@@ -122,7 +122,7 @@ async function inspectPromotedPart(
     const reading = await readCurrentPosition(part, ledger, database.readPositions);
     const planned = { waits: listPostRollbackWaits([part]), toleranceSeconds };
     const waits = await queryWaitProgress(planned, part, database, Math.min(since, promotedBy));
-    const starting = toStartingDatabase(part, database, reading, true);
+    const starting = { part, reading, isMoved: true, reader: database };
     return { since, waits, successor: { id, node, role, reads, at: ctx.clock.now().getTime(), reading, starting } };
   } catch (error) {
     if (!(error instanceof LedgerholdError)) throw error;

@@ -6,9 +6,9 @@ import type { Command } from '#core/restore/plan.ts';
 import type { Statement } from '#core/restore/takeover.ts';
 import { quoteShellArg, quoteShellPath } from '#core/text/shell-quote.ts';
 import { parseConnection } from '#io/postgres/connection.ts';
-import { findOrdererProblems, type OrdererProblem, selectHangs } from '#ledgers/canton/restore/survey/orderers.ts';
 import type { Context } from '../../shared/context.ts';
 import { UsageError } from '../../shared/usage-error.ts';
+import { type OrdererProblem, selectHangs } from '../shared/orderer-problems.ts';
 import { writePlan } from '../shared/plan-file.ts';
 import {
   type ConfiguredPart,
@@ -17,6 +17,7 @@ import {
   listInvariants,
   resolvePartIds,
 } from '../survey/parts.ts';
+import { findOrderingProblems } from '../survey/starting-databases.ts';
 import { findMembersOutsideFailover, listManualStepsForLostCommits, listPostRollbackWaits } from './follow-ups.ts';
 import {
   hasStandby,
@@ -149,7 +150,12 @@ export async function assessStandbys(
   // of its sequencer is restored from a backup.
   const isReplaying = moved.some(({ standby }) => standby.unreplayed > 0n);
   const staying = [...moved, ...survivors].filter(({ id }) => !assessment.forks.some(({ reader }) => reader === id));
-  const orderers = isReplaying ? [] : await findOrdererProblems(staying.flatMap(({ starting }) => starting ?? []));
+  const orderers = isReplaying
+    ? []
+    : await findOrderingProblems(
+        ctx,
+        staying.flatMap(({ starting }) => starting ?? []),
+      );
   return { moved, survivors, assessment, orderers };
 }
 

@@ -1,7 +1,7 @@
 import * as z from 'zod';
 import { FailoverPlan } from '#core/replication/failover-plan.ts';
-import { OrdererProblem } from '#ledgers/canton/restore/survey/orderers.ts';
 import type { Json } from '../../shared/json.ts';
+import { OrdererProblem } from '../shared/orderer-problems.ts';
 import type { FailoverResult } from './failover.ts';
 
 export const FailoverJson = z.strictObject({

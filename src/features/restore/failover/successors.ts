@@ -10,8 +10,6 @@ import { isServerFullError } from '#io/postgres/failures.ts';
 import { type IdlePrimary, queryIdlePrimary, withStandbySnapshot } from '#io/postgres/replication/standby.ts';
 import { withDatabaseServer } from '#io/postgres/servers/database-server.ts';
 import type { ToolOptions } from '#io/postgres/tools.ts';
-import { type StartingDatabase, toStartingDatabase } from '#ledgers/canton/restore/survey/orderers.ts';
-import { queryRestartState } from '#protocols/canton/orderer/state.ts';
 import { getProtocol } from '#protocols/registry.ts';
 import type { LoadedConfig } from '../../shared/config.ts';
 import type { Context } from '../../shared/context.ts';
@@ -19,6 +17,7 @@ import { openDatabase } from '../../shared/databases/database-readers.ts';
 import { prepareSetNode, resolvePostgresSource } from '../../shared/nodes.ts';
 import { UsageError } from '../../shared/usage-error.ts';
 import { type ConfiguredPart, readCurrentPosition } from '../survey/parts.ts';
+import type { StartingDatabase } from '../survey/starting-databases.ts';
 
 /** A database as it is after a failover. */
 export interface Successor extends PostFailoverComponent {
@@ -82,8 +81,10 @@ export async function planStandbyMoves(
     }
     const known = { ...part, at: ctx.clock.now().getTime(), reading };
     const superuser = (await readConfiguredSuperuserName(ctx, part, source)) ?? state.superuser ?? 'postgres';
-    const readState = async () => (await withStandbySnapshot(source, undefined, options, queryRestartState)).result;
-    const starting = { part, reading, isMoved: true, readState };
+    const reader: StartingDatabase['reader'] = {
+      withSnapshot: async (read) => (await withStandbySnapshot(source, undefined, options, read)).result,
+    };
+    const starting = { part, reading, isMoved: true, reader };
     moved.push({ ...known, starting, standby: state, source, superuser, from, to, gone: found.gone });
   }
   return moved;
@@ -142,7 +143,7 @@ export async function tryReadSurvivorPosition(ctx: Context, part: ConfiguredPart
     }
     const database = openDatabase(ctx, prepared, component);
     const reading = await readCurrentPosition(part, prepared, database.readPositions);
-    return { ...known, reading, starting: toStartingDatabase(part, database, reading, false) };
+    return { ...known, reading, starting: { part, reading, isMoved: false, reader: database } };
   } catch (error) {
     if (!(error instanceof LedgerholdError)) throw error;
     return toUnreadableSurvivor(error.message, error.remedy);

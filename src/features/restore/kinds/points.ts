@@ -16,12 +16,12 @@ import {
 } from '#core/restore/points.ts';
 import type { Invariant } from '#core/sets/positions.ts';
 import { memoize } from '#io/async/memoize.ts';
-import { listLoneOrderers } from '#ledgers/canton/restore/survey/lone-orderers.ts';
 import { readTimelines } from '#vault/sets/discarded.ts';
 import type { Context } from '../../shared/context.ts';
 import { parseRequestTime } from '../../shared/requests/request-time.ts';
 import { type LogSource, type PointOptions, parseTimelineChoices, type TransactionLog } from '../contracts/logs.ts';
 import { readUnlessVaultLost } from '../shared/unread.ts';
+import { loadGroupRules } from '../survey/group-rules.ts';
 import type { ConfiguredPart } from '../survey/parts.ts';
 import { createSurvivorCheck, type PlannedLog } from '../survey/survivors.ts';
 import { findLog } from './kinds.ts';
@@ -56,7 +56,7 @@ export async function resolveRestorePoints(
   const read = memoize((part: ConfiguredPart) => readLog(ctx, part, time, timelines.get(getLogKey(part))));
   const mayStay = createSurvivorCheck(ctx, options, invariants);
   const pairs = listReaderSourcePairs(parts, invariants);
-  const lone = await listLoneOrderers(ctx, parts);
+  const lone = await listLoneCompanions(ctx, parts);
   const stop = findChosenStop(options);
   // Each survivor that must go back is a source for others, so the points are chosen again with it.
   for (let ids = lost; ;) {
@@ -213,4 +213,9 @@ export async function measureLogLagSeconds(
     return behind;
   });
   return read.failure === undefined ? { answer: read.value } : { answer: {}, unasked: read.failure.message };
+}
+
+async function listLoneCompanions(ctx: Context, parts: readonly ConfiguredPart[]): Promise<Map<string, string>> {
+  const groups = await loadGroupRules(ctx);
+  return (await groups?.listLoneCompanions(ctx, parts)) ?? new Map();
 }

@@ -1,9 +1,10 @@
 import type { DeploymentSteps, RestorePlan } from '#core/restore/plan.ts';
 import { listDirections } from '#core/restore/steps.ts';
 import type { LoadedConfig } from '../../shared/config.ts';
+import { loadHooks } from '../../shared/ledger-table.ts';
 import type { Recovery, RunnablePlan, Step, StepSource } from '../contracts/recovery.ts';
 import { findSetNode } from '../deployment/node.ts';
-import { getOwnRestore, isOwnPlan, RESTORE_LEDGERS } from '../ledgers/ledgers.ts';
+import { isOwnPlan, loadOwnRestore } from '../ledgers/own-restore.ts';
 import { toDatabasePlan } from '../shared/plan-file.ts';
 import { buildDatabaseRecovery } from '../steps/databases.ts';
 import { withDependentUnits } from '../steps/dependents.ts';
@@ -13,19 +14,19 @@ import { buildFailoverRecovery } from '../steps/failover.ts';
 export const buildRecovery: typeof buildLedgerRecovery = async (source, ...rest) =>
   withDependentUnits(source, await buildLedgerRecovery(source, ...rest));
 
-function buildLedgerRecovery(
+async function buildLedgerRecovery(
   source: StepSource,
   plan: RunnablePlan,
   file: string,
   nodePlans: readonly RestorePlan[] = [],
 ): Promise<Recovery> {
-  if (isOwnPlan(plan)) return getOwnRestore(plan).buildRecovery(source, plan, file);
-  if (plan.format === 'ledgerhold/failover-plan/1') return buildFailoverRecovery(source, plan, file, RESTORE_LEDGERS);
+  if (isOwnPlan(plan)) return (await loadOwnRestore(source.ctx)).buildRecovery(source, plan, file);
+  if (plan.format === 'ledgerhold/failover-plan/1') return buildFailoverRecovery(source, plan, file);
   if (plan.format === 'ledgerhold/restore-plan/1') {
-    const build = RESTORE_LEDGERS[plan.protocol]?.buildRecovery;
+    const build = (await loadHooks(source.ctx.ledgers, 'restore', plan.protocol))?.buildRecovery;
     if (build !== undefined) return build(source, plan, file);
   }
-  return buildDatabaseRecovery(source, toDatabasePlan(plan, file, nodePlans), RESTORE_LEDGERS);
+  return buildDatabaseRecovery(source, toDatabasePlan(plan, file, nodePlans));
 }
 
 /** The directions before and after the data step, as a node's plan file has them. */

@@ -13,7 +13,7 @@ import { assertKnownSigner } from '../shared/errors.ts';
 import { type AssessedPart, addCandidateStatesFromSets, type RecoverySurvey } from '../survey/stored-sets.ts';
 import { PositionUnread } from '../survey/survey-parts.ts';
 import { findColdCandidate } from './cold-backups.ts';
-import type { ChosenSet } from './set-plan.ts';
+import type { ChosenSet } from './plan-survey.ts';
 
 /** The state that each part goes back to. */
 export interface RecoveryChoice extends Decided {

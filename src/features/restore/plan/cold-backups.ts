@@ -5,7 +5,7 @@ import { isColdFinding } from '#core/verify/cold.ts';
 import { findColdKeys, toColdError } from '#vault/access/cold.ts';
 import type { Backup } from '#vault/sets/catalogue.ts';
 import type { BaseContext } from '../../shared/context.ts';
-import type { ChosenSet } from './set-plan.ts';
+import type { ChosenSet } from './plan-survey.ts';
 
 /** Whether a plan could use this backup after a thaw, if need be with accepted hazards. */
 function isWorthThawing({ backup, accept }: Verdict<Backup>): boolean {

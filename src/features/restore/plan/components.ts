@@ -5,7 +5,7 @@ import { groupPointsByServer } from '#core/restore/points.ts';
 import type { LoggedServer } from '#core/restore/server-steps.ts';
 import type { ConfiguredPart } from '../survey/parts.ts';
 import type { RecoveryChoice } from './choose.ts';
-import type { PlanSurvey } from './set-plan.ts';
+import type { PlanSurvey } from './plan-survey.ts';
 
 /** A database of the config, and what the plan does with it. */
 export interface PlannedComponent extends ConfiguredPart {

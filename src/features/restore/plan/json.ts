@@ -6,8 +6,8 @@ import { Notice } from '#core/restore/notices.ts';
 import { RestorePlan } from '#core/restore/plan.ts';
 import { ListedStep } from '#core/restore/steps.ts';
 import { OutsideMembers } from '#core/sets/outside-members.ts';
-import type { ChainPlanResult } from '#ledgers/ethereum/restore/plan.ts';
 import type { Json } from '../../shared/json.ts';
+import type { ChainPlanResult } from '../contracts/chain.ts';
 import type { NodePlanResult } from './node/plan.ts';
 import type { RestorePlanResult } from './plan.ts';
 

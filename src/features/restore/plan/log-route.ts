@@ -4,7 +4,6 @@ import { listReaderSourcePairs } from '#core/restore/network-plan.ts';
 import { NoSafeSet } from '#core/restore/objections.ts';
 import { LogMissing, ServersCrossed } from '#core/restore/points.ts';
 import { getStateTime } from '#core/sets/ledger-time.ts';
-import { canCatchUpFromPeers } from '#ledgers/canton/restore/survey/sequencers.ts';
 import { withReadCache } from '#vault/verify/read-cache.ts';
 import { readNodeBackupStatus } from '../../backup/node-status.ts';
 import { type Context, findConfiguredContext, type VaultContext } from '../../shared/context.ts';
@@ -12,6 +11,7 @@ import type { RestorePlanRequest } from '../contracts/request.ts';
 import { findLog } from '../kinds/kinds.ts';
 import { getLogKey, type Points, resolveRestorePoints } from '../kinds/points.ts';
 import { applyDefaultNode, resolveSurveyOptions, surveyWholeNode } from '../survey/choose-set.ts';
+import { loadGroupRules } from '../survey/group-rules.ts';
 import { type ConfiguredPart, listConfiguredDatabasesWithInvariants, listInvariants } from '../survey/parts.ts';
 import { chooseRecovery } from './choose.ts';
 import { markOwnVault } from './own-vault.ts';
@@ -61,7 +61,8 @@ export async function chooseRoute(
   );
   if (namesRoute(ctx, choice) || logged.length === 0) return choice;
   // A point in time would take the members back, whereas the peers have every block.
-  if (await canCatchUpFromPeers(ctx, new Set(parts.map(({ id }) => id)))) return choice;
+  const groups = await loadGroupRules(ctx);
+  if (await groups?.canCatchUpFromPeers(ctx, new Set(parts.map(({ id }) => id)))) return choice;
   const logs = await resolvePointsOrReason(ctx, choice, logged);
   const reasons = new Map<string, string | undefined>();
   for (const part of logged)

@@ -1,9 +1,9 @@
-import type { ChainPlanResult } from '#ledgers/ethereum/restore/plan.ts';
 import { findConfiguredContext, type VaultContext } from '../../shared/context.ts';
 import { withRecording } from '../../shared/evidence/recording.ts';
+import type { ChainPlanResult } from '../contracts/chain.ts';
 import type { RestorePlanRequest } from '../contracts/request.ts';
 import { assertOptions } from '../kinds/kinds.ts';
-import { OWN_RESTORES } from '../ledgers/ledgers.ts';
+import { listChainNames } from '../ledgers/own-restore.ts';
 import { applyDefaultNode, assertSetBelongsToNode } from '../survey/choose-set.ts';
 import { suggestArchives } from './archive-advice.ts';
 import { findArchivedLoss } from './network/log-survey.ts';
@@ -44,6 +44,5 @@ async function selectSingleLostNode(ctx: VaultContext, request: RestorePlanReque
   const { lost = [], ...rest } = request;
   const [node, another] = lost;
   if (node === undefined || another !== undefined) return request;
-  for (const own of OWN_RESTORES) if ((await own.listNodes(ctx)).includes(node)) return { ...rest, node };
-  return request;
+  return (await listChainNames(ctx)).includes(node) ? { ...rest, node } : request;
 }

@@ -1,26 +1,27 @@
 import type { LoggedServer } from '#core/restore/server-steps.ts';
 import { mapConcurrent } from '#io/async/map-concurrent.ts';
-import { describeAmbiguousOrderers, describeQuorumOutlook } from '#ledgers/canton/restore/plan/sequencers/cautions.ts';
-import { chooseWithQuorums, listPeerHelp, type QuorumChoice } from '#ledgers/canton/restore/plan/sequencers/choose.ts';
-import { listSynchronizerCautions, type SynchronizerCaution } from '#ledgers/canton/restore/plan/synchronizers.ts';
-import { listAmbiguousOrderers } from '#ledgers/canton/restore/survey/sequencers.ts';
 import type { VaultContext } from '../../shared/context.ts';
+import type { ConstrainedChoice, GroupCaution } from '../contracts/groups.ts';
 import type { RestorePlanRequest } from '../contracts/request.ts';
 import { readUnlessVaultLost } from '../shared/unread.ts';
+import { listSetProtocols, loadGroupRulesOf } from '../survey/group-rules.ts';
 import type { RecoveryChoice } from './choose.ts';
+import { chooseRecovery } from './choose.ts';
 import { warnOfColdBackups } from './cold-backups.ts';
 import { listLoggedServers, listPlannedComponents, type PlannedComponent } from './components.ts';
 import { assertNoUnchosenFall, listStatesOfServers } from './falls.ts';
-import { type PlanFormat, type PlannedSet, type PlanSurvey, planSet, toPlannedState } from './set-plan.ts';
+import type { ChosenSet, PlanSurvey } from './plan-survey.ts';
+import type { DraftPlan } from './set-plan.ts';
+import { planSet, toPlannedState } from './set-plan.ts';
 
 export interface PlannedRecovery extends RecoveryChoice {
   /** One for each of the survey's `databases`. */
   readonly components: readonly PlannedComponent[];
   /** One for each of `sets`. */
-  readonly plans: readonly PlannedSet[];
+  readonly plans: readonly DraftPlan[];
   /** The servers that come from their archived logs. */
   readonly servers: readonly LoggedServer[];
-  readonly cautions: readonly SynchronizerCaution[];
+  readonly cautions: readonly GroupCaution[];
 }
 
 /**
@@ -31,10 +32,9 @@ export async function planRecovery(
   ctx: VaultContext,
   request: RestorePlanRequest,
   survey: PlanSurvey,
-  format: PlanFormat,
 ): Promise<PlannedRecovery> {
   const { vault } = survey.options;
-  const { choice, outlooks } = await chooseWithQuorums(survey, request, (chosen) =>
+  const { choice, peerHelp, cautions } = await choose(ctx, survey, request, (chosen) =>
     assertNoUnchosenFall(vault, request, toPlannedState(chosen, survey, request)),
   );
   const components = listPlannedComponents(survey, choice);
@@ -48,22 +48,25 @@ export async function planRecovery(
     );
   for (const chosen of choice.sets) await warnOfColdBackups(ctx, vault, chosen);
 
-  const cautions = listCautions(survey, { choice, outlooks });
   for (const { text } of cautions) ctx.report({ type: 'warning', message: text });
 
   // Plan concurrently, because the servers of each node may hang until the connection times out.
-  const peerHelp = listPeerHelp({ outlooks });
-  const plans = await mapConcurrent(choice.sets, (chosen) =>
-    planSet(ctx, request, { ...chosen, peerHelp }, survey, format),
-  );
+  const plans = await mapConcurrent(choice.sets, (chosen) => planSet(ctx, request, { ...chosen, peerHelp }, survey));
   return { ...choice, components, plans, servers, cautions };
 }
 
-function listCautions(survey: PlanSurvey, { choice, outlooks }: QuorumChoice): SynchronizerCaution[] {
-  const judged = outlooks.flatMap(({ restored }) => restored.map(({ id }) => id));
-  const cautions = [...listSynchronizerCautions(choice, survey, judged), ...outlooks.flatMap(describeQuorumOutlook)];
+async function choose(
+  ctx: VaultContext,
+  survey: PlanSurvey,
+  request: RestorePlanRequest,
+  assertSet: (chosen: ChosenSet) => Promise<void>,
+): Promise<ConstrainedChoice> {
+  const configured = survey.configured === undefined ? [] : listSetProtocols(survey.configured);
+  const stored = [...survey.backups.values()].flat().flatMap(({ status }) => status.manifest?.protocol ?? []);
+  // If no backup was readable so far, the survey may yet read one of any ledger.
+  const isKnown = stored.length > 0 || survey.isOfLogsOnly === true;
+  const groups = await loadGroupRulesOf(ctx, isKnown ? [...configured, ...stored] : undefined);
+  if (groups !== undefined) return groups.choose(survey, request, assertSet);
 
-  if (survey.configured !== undefined && survey.isOfLogsOnly !== true && judged.length === 0)
-    cautions.push(...describeAmbiguousOrderers(listAmbiguousOrderers(survey.configured, survey.lost)));
-  return cautions;
+  return { choice: await chooseRecovery(survey, assertSet), peerHelp: new Map(), cautions: [] };
 }

@@ -1,8 +1,8 @@
 import { randomUUID } from 'node:crypto';
 import { type ComponentName, type Instant, toInstant } from '#core/names.ts';
 import type { Notice } from '#core/restore/notices.ts';
-import { getAgeLimitDeadline, type Verdict } from '#core/restore/objections.ts';
-import { isCoveredByPeers, LOCAL_CHANGES_LOSS, PEER_HELP_NOTES, type PeerHelp } from '#core/restore/peer-help.ts';
+import { getAgeLimitDeadline } from '#core/restore/objections.ts';
+import { isCoveredByPeers, LOCAL_CHANGES_LOSS, PEER_HELP_NOTES } from '#core/restore/peer-help.ts';
 import {
   addNotices,
   buildRestorePlan,
@@ -12,75 +12,28 @@ import {
   replaceLosses,
 } from '#core/restore/plan.ts';
 import { type ComponentNotice, type PlanNotice, toLosses, toNotices } from '#core/restore/plan-notices.ts';
-import { findEarliestRestorePoint, type Point, toPointInTimePlan } from '#core/restore/points.ts';
+import { findEarliestRestorePoint, toPointInTimePlan } from '#core/restore/points.ts';
 import { listRdsTargets } from '#core/restore/rds.ts';
 import { type ListedStep, toListedStep } from '#core/restore/steps.ts';
 import type { CurrentNames } from '#core/restore/targets.ts';
 import { sha256 } from '#io/crypto/digest.ts';
-import type { SynchronizerPart } from '#protocols/canton/orderer/outlook.ts';
 import { getProtocol } from '#protocols/registry.ts';
-import type { Backup } from '#vault/sets/catalogue.ts';
 import { toVerifiedSet, type VerifiedSet } from '#vault/verify/verified-set.ts';
 import { requireNamedOrOnlyNode } from '../../shared/config.ts';
-import type { Context, VaultContext } from '../../shared/context.ts';
+import type { VaultContext } from '../../shared/context.ts';
 import type { PlannedPart, Planning } from '../contracts/kind.ts';
 import type { RestorePlanRequest } from '../contracts/request.ts';
 import { addNeeds, findUnfinishedPlan, queryCurrentNames, RESTORE_KINDS } from '../kinds/kinds.ts';
-import type { Points } from '../kinds/points.ts';
 import { type ApplyCommands, formatApplyCommands } from '../shared/commands.ts';
 import { prepareNodeWithCapturedNameFallback } from '../shared/prepare-stopped.ts';
 import { LOG_END_NOTE } from '../shared/wording.ts';
 import { findChangesSinceBackup } from '../survey/changes.ts';
-import type { ConfiguredPart } from '../survey/parts.ts';
-import type { RecoverySurvey } from '../survey/stored-sets.ts';
 import { buildRecovery, toDeploymentSteps } from './build-recovery.ts';
 import { describeFallLosses, type PlannedState, toStateAtPoints, toStateOfBackup } from './falls.ts';
 import { adaptToLaterBackup } from './later-backup.ts';
 import { describeNewerBackups, describeSurvivors } from './losses.ts';
+import type { ChosenSet, PlanSurvey } from './plan-survey.ts';
 import { getRestoreSettings, reportSetWarnings, reportWhatStatusHolds } from './set-warnings.ts';
-
-/** What was chosen for one node. */
-export interface ChosenSet extends Pick<Verdict<Backup>, 'backup' | 'accepted'> {
-  /** The newer backups, newest first. */
-  readonly passedOver: readonly Verdict<Backup>[];
-  /** The backup gives only the settings of a restore by transaction logs. */
-  readonly byLog: boolean;
-  /** The components to restore, which fit with all other databases. Absent if the node goes back as a whole. */
-  readonly fitting?: readonly ComponentName[] | undefined;
-  /** By the id of each database that catches up from its peers. */
-  readonly peerHelp?: ReadonlyMap<string, PeerHelp>;
-}
-
-/** What a survey has if its parts are the databases of the config, and not one whole node. */
-export interface SurveyedDatabases {
-  /** In the order of `parts`. */
-  readonly databases: readonly ConfiguredPart[];
-  /** The ids of the parts that the user has named as lost. */
-  readonly named: ReadonlySet<string>;
-  /** The ids of the parts that may go back, in the order in which their servers are restored. */
-  readonly sourcesFirst: readonly string[];
-  /** The points in time of a restore by transaction logs. */
-  readonly logs: Points | undefined;
-}
-
-/** What a plan is made from. */
-export interface PlanSurvey extends RecoverySurvey, Partial<SurveyedDatabases> {
-  /** No backup was verified, so the rules for several sequencers have nothing to choose from. */
-  readonly isOfLogsOnly?: boolean;
-  /** By id: what such a survey knows about the sequencers and orderers of the nodes that go back. */
-  readonly synchronizerParts?: ReadonlyMap<string, SynchronizerPart>;
-  /** Undefined if the node is planned without a config. */
-  readonly configured: Context | undefined;
-  /** The points in time of a restore by transaction logs, by component. */
-  getPoints(chosen: ChosenSet): ReadonlyMap<string, Point> | undefined;
-}
-
-/** What differs between a node's plan of its own, and one within a network's. */
-export interface PlanFormat {
-  getFile(chosen: ChosenSet): string;
-  /** Adds the fields that only this format has. */
-  complete(plan: RestorePlan, about: { set: VerifiedSet; file: string; warnings: string[] }): Promise<RestorePlan>;
-}
 
 export interface SetPlan extends ApplyCommands {
   readonly plan: RestorePlan;
@@ -97,9 +50,10 @@ export interface SetPlan extends ApplyCommands {
   readonly until: Instant;
 }
 
-export interface PlannedSet {
+/** A node's plan as the planner leaves it. It has no file yet, and nothing that depends on how it is stored. */
+export interface DraftPlan extends Pick<SetPlan, 'plan' | 'names'> {
   readonly chosen: ChosenSet;
-  readonly planned: SetPlan;
+  readonly set: VerifiedSet;
   readonly warnings: readonly string[];
 }
 
@@ -115,12 +69,9 @@ export async function planSet(
   request: RestorePlanRequest,
   chosen: ChosenSet,
   survey: PlanSurvey,
-  format: PlanFormat,
-): Promise<PlannedSet> {
+): Promise<DraftPlan> {
   const { configured } = survey;
-  const { identity } = request;
   const points = survey.getPoints(chosen);
-  const file = format.getFile(chosen);
   const planning = await openPlanning(ctx, request, chosen, survey);
   const { set, vault } = planning;
   const built = await buildSetPlan(planning, request, { ...chosen, byLog: points !== undefined }, survey.options.now);
@@ -136,20 +87,29 @@ export async function planSet(
     options: request,
   });
   const warnings = await reportSetWarnings(planning, needy);
-  const plan = await format.complete(needy, { set, file, warnings });
+  return { plan: needy, names: names ?? new Map(), chosen, set, warnings };
+}
+
+/** Adds the steps and the commands of a plan that is to be stored in `file`. */
+export async function finishPlan(
+  ctx: VaultContext,
+  { identity }: RestorePlanRequest,
+  { configured, options: { vault } }: PlanSurvey,
+  { plan, names, chosen }: DraftPlan,
+  file: string,
+): Promise<SetPlan> {
   const { steps, facts, notices = [] } = await buildRecovery({ ctx, vault, identity }, plan, file);
   const { restore: policy } = getRestoreSettings(configured, plan.node).lookupProtocol(plan.protocol);
-  const planned = {
+  return {
     plan: { ...plan, deployment: toDeploymentSteps(configured, plan, steps) },
     file,
     steps: steps.map(toListedStep),
     facts,
     notices,
-    names: names ?? new Map(),
+    names,
     until: toInstant(getAgeLimitDeadline(findEarliestRestorePoint(plan) ?? chosen.backup.takenAt, policy)),
     ...formatApplyCommands(ctx, configured?.config, plan, file, identity),
   };
-  return { chosen, planned, warnings };
 }
 
 interface NodePlanning extends Planning {

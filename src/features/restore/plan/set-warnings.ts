@@ -12,10 +12,10 @@ import type { Backup } from '#vault/sets/catalogue.ts';
 import { compareWithConfig } from '#vault/sets/config-facts.ts';
 import { listAllSourceAddresses } from '../../backup/source-addresses.ts';
 import type { LoadedConfig } from '../../shared/config.ts';
+import { loadHooks } from '../../shared/ledger-table.ts';
 import { describeUpgradeSinceSet } from '../../shared/ledgers/network-upgrade.ts';
 import type { Planning } from '../contracts/kind.ts';
 import { findSetNode } from '../deployment/node.ts';
-import { RESTORE_LEDGERS } from '../ledgers/ledgers.ts';
 import { getSetRecoveryPoint } from '../shared/planned-set.ts';
 
 /**
@@ -46,9 +46,9 @@ export async function reportSetWarnings(
   );
   for (const message of warnings) ctx.report({ type: 'warning', message });
   if (configured === undefined || node === undefined) return warnings;
-  for (const { describeMissing } of Object.values(RESTORE_LEDGERS))
-    warnings.push(...((await describeMissing?.(configured, plan, vault, identity)) ?? []));
-  return warnings;
+
+  const ledger = await loadHooks(ctx.ledgers, 'restore', plan.protocol);
+  return [...warnings, ...((await ledger?.describeMissing?.(configured, plan, vault, identity)) ?? [])];
 }
 
 /**

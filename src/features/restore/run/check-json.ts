@@ -3,8 +3,8 @@ import { NetworkPlan } from '#core/restore/network-plan.ts';
 import { CheckedStep } from '#core/restore/steps.ts';
 import { CounterpartyCounts } from '#core/sets/commitments.ts';
 import { OutsideMembers } from '#core/sets/outside-members.ts';
-import { OrdererProblem } from '#ledgers/canton/restore/survey/orderers.ts';
 import type { Json } from '../../shared/json.ts';
+import { OrdererProblem } from '../shared/orderer-problems.ts';
 import type { RestoreCheckResult } from '../steps/check-restore.ts';
 import { isWaitPending } from '../survey/waits.ts';
 

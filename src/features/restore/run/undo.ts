@@ -14,7 +14,6 @@ import { UsageError } from '../../shared/usage-error.ts';
 import { applyRestore } from '../apply/apply.ts';
 import type { PlannedSet, Recovery, Run, Step, StepSource } from '../contracts/recovery.ts';
 import { openRestoredDatabases, type RecoveredNode } from '../deployment/node.ts';
-import { RESTORE_LEDGERS } from '../ledgers/ledgers.ts';
 import type { RunEntry } from '../records/journal.ts';
 import { readLastAct } from '../records/record.ts';
 import { toDatabasePlan } from '../shared/plan-file.ts';
@@ -79,7 +78,7 @@ export async function buildUndo(source: StepSource, loaded: LoadedPlan): Promise
   const compare = ({ ctx }: Pick<Run, 'ctx'>) =>
     compareNetworkPositions(ctx, { parts: listRestoredDatabases(plan), waits: [] }, []);
   const down = nodes.toReversed().map((node) => ({ ...requireDown(node), isPartial: true }));
-  const { start, moving } = buildStartupSteps(returned, plan, RESTORE_LEDGERS);
+  const { start, moving } = buildStartupSteps(returned, plan);
   const neighbors = buildUndoNeighborGuards({ nodes });
   const summary = `Undo the recovery of ${names.join(', ')}: give the old databases their names again, and start on them. The restored databases are kept.`;
   const copies = new Set(nodePlans.flatMap(listRdsTargets).map(([, { beside }]) => beside));

@@ -5,16 +5,8 @@ import { DONE, guardSteps, notDone, type StepCheck } from '#core/restore/steps.t
 import { mapConcurrent } from '#io/async/map-concurrent.ts';
 import { DatabaseUnavailable } from '#io/postgres/errors.ts';
 import { admitsNoClient } from '#io/postgres/failures.ts';
-import {
-  addAgreements,
-  buildSequencerSteps,
-  describeRejections,
-  surroundStart,
-} from '#ledgers/canton/restore/steps/sequencers/steps.ts';
-import { resolveSynchronizers } from '#ledgers/canton/restore/steps/sequencers/synchronizers.ts';
 import { type Context, findConfiguredContext } from '../../shared/context.ts';
 import type { KindSteps, Recovering } from '../contracts/kind.ts';
-import type { RestoreLedger } from '../contracts/ledger.ts';
 import type { Recovery, RunCondition, RunState, Step, StepSource } from '../contracts/recovery.ts';
 import { commandsOrPerson } from '../deployment/control.ts';
 import { listClients, type RecoveredNode, readPlannedSet, resolveRecoveredNode } from '../deployment/node.ts';
@@ -26,27 +18,29 @@ import { buildBackupSteps } from './backups.ts';
 import { selectClosingItems } from './closing.ts';
 import { buildDataStep, buildPlanSteps, requireInPlace } from './data.ts';
 import { listLateWriteConditions } from './late-writes.ts';
-import { addLedgerNotes, addReadinessSteps, buildLedgerNeeds, combineFindings } from './ledger-needs.ts';
+import {
+  addLedgerNotes,
+  addReadinessSteps,
+  buildGroupSteps,
+  buildLedgerNeeds,
+  combineFindings,
+} from './ledger-needs.ts';
 import { describeUnseenMediators } from './moving.ts';
 import { buildNeighborGuards } from './neighbors.ts';
 import { buildPointSteps } from './points.ts';
 import { buildCompareSteps, listPositionConditions } from './positions.ts';
 import { buildStopStep, listClientConditions, listProbeConditions, requireAlive, requireDown } from './running.ts';
-import { buildStartupSteps, describeLostVetting } from './start.ts';
+import { buildStartupSteps } from './start.ts';
 import { describeEffort, summarizeRecovery } from './summary.ts';
 
 /** The recovery of a node with databases, or of several that must fit together. */
-export async function buildDatabaseRecovery(
-  source: StepSource,
-  plan: DatabasePlan,
-  ledgers: Readonly<Record<string, RestoreLedger>>,
-): Promise<Recovery> {
+export async function buildDatabaseRecovery(source: StepSource, plan: DatabasePlan): Promise<Recovery> {
   const { sets, nodes } = await resolveRecoveredNodes(source, plan);
   const names = nodes.map(({ name }) => name);
   const backups = await buildBackupSteps(source, plan.stored, names, async (run, node) => {
     for (const each of kinds) await each.beforeBackup?.(run, node);
   });
-  const needs = await buildLedgerNeeds(source, plan, nodes, ledgers);
+  const needs = await buildLedgerNeeds(source, plan, nodes);
   const down = nodes.toReversed().map(requireDown);
   // A node that waits for its lost database shows no sign, and writes as soon as that is back.
   const heldDown = down.map((each) => ({ ...each, isPartial: true }));
@@ -80,9 +74,8 @@ export async function buildDatabaseRecovery(
     ...neighbors.restored,
     ...listPositionConditions(plan, nodes),
   ];
-  const { start, moving } = buildStartupSteps(nodes, plan, ledgers);
-  const synchronizers = await resolveSynchronizers(source, plan, nodes);
-  const sequencers = buildSequencerSteps(synchronizers);
+  const { start, moving } = buildStartupSteps(nodes, plan);
+  const groups = await buildGroupSteps(source, plan, nodes);
   const compare = addLedgerNotes(buildCompareSteps(source, plan, plan.file, nodes), needs);
   const steps: Step[] = [
     ...kinds.flatMap((each) => each.check ?? []),
@@ -101,13 +94,13 @@ export async function buildDatabaseRecovery(
     ...needs.flatMap(({ databases }) => databases),
     ...guardSteps([...down, ...restored], [...compare, ...kinds.flatMap((each) => each.archive ?? [])]),
     ...kinds.flatMap((each) => each.switch ?? []).map(guardSwitch),
-    ...guardSteps([...down, ...ready], [...needs.flatMap(({ beforeStart }) => beforeStart), ...sequencers.compare]),
-    ...guardSteps(ready, [...surroundStart(start, sequencers), ...moving]),
+    ...guardSteps([...down, ...ready], [...needs.flatMap(({ beforeStart }) => beforeStart), ...groups.compare]),
+    ...guardSteps(ready, [...groups.surroundStart(start), ...moving]),
     ...guardSteps(
       [...ready, ...nodes.map(requireAlive)],
       [...kinds.flatMap((each) => each.backup ?? []), ...addReadinessSteps(backups.resume, needs)],
     ),
-  ].map((step) => addAgreements(step, synchronizers));
+  ].map(groups.amend);
   const { after, listSettled } = selectClosingItems(plan.advice, nodes, steps);
   const { summary, loses, overview, cleanUp } = summarizeRecovery(recovering);
   const notices = needs.flatMap((each) => each.notices);
@@ -133,8 +126,7 @@ export async function buildDatabaseRecovery(
       ...after,
       ...kinds.flatMap((each) => each.after ?? []),
       ...describeUnseenMediators(nodes),
-      ...describeLostVetting(nodes),
-      ...describeRejections(synchronizers),
+      ...groups.after,
     ],
     cleanUp,
     probedSets: nodes.flatMap((node) => (node.config?.probe === undefined ? [] : node.sets.map((set) => set.plan))),

@@ -7,7 +7,6 @@ import { type LoadedConfig, loadConfig } from '../../shared/config.ts';
 import { findConfiguredContext } from '../../shared/context.ts';
 import { resolvePostgresSource } from '../../shared/nodes.ts';
 import { UsageError } from '../../shared/usage-error.ts';
-import type { RestoreLedger } from '../contracts/ledger.ts';
 import type { Recovery, RunCondition, Step, StepSource } from '../contracts/recovery.ts';
 import { mayBeNode } from '../deployment/clients.ts';
 import { listClients, type RecoveredNode, resolveRecoveredNode } from '../deployment/node.ts';
@@ -26,12 +25,7 @@ import { buildStopStep, requireAlive, requireDown } from './running.ts';
 import { buildStartupSteps } from './start.ts';
 
 /** The recovery of nodes whose standbys take over. */
-export async function buildFailoverRecovery(
-  source: StepSource,
-  plan: FailoverPlan,
-  file: string,
-  ledgers: Readonly<Record<string, RestoreLedger>>,
-): Promise<Recovery> {
+export async function buildFailoverRecovery(source: StepSource, plan: FailoverPlan, file: string): Promise<Recovery> {
   const ctx = findConfiguredContext(source.ctx);
   if (ctx === undefined) throw new TypeError('a failover without a config');
   if (plan.ahead !== undefined)
@@ -46,8 +40,8 @@ export async function buildFailoverRecovery(
   const names = nodes.map(({ name }) => name);
   const backups = await buildBackupSteps(source, plan, names);
   const { verify, promote } = buildPromotionSteps(ctx, plan, standbys);
-  const { start, moving } = buildStartupSteps(nodes, plan, ledgers);
-  const needs = await buildLedgerNeeds(source, plan, nodes, ledgers);
+  const { start, moving } = buildStartupSteps(nodes, plan);
+  const needs = await buildLedgerNeeds(source, plan, nodes);
   const notices = needs.flatMap((each) => each.notices);
   const down = nodes.toReversed().map(requireDown);
   const heldDown = down.map((each) => ({ ...each, isPartial: true }));

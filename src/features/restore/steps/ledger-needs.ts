@@ -1,9 +1,13 @@
+import type { DatabasePlan } from '#core/restore/database-plan.ts';
 import { mergeFindings } from '#core/restore/notices.ts';
 import { RESUME_STEP } from '#core/restore/run-record.ts';
 import { mapConcurrent } from '#io/async/map-concurrent.ts';
-import type { DatabaseOrFailoverPlan, LedgerNeeds, RestoreLedger } from '../contracts/ledger.ts';
+import type { GroupSteps } from '../contracts/groups.ts';
+import type { DatabaseOrFailoverPlan, LedgerNeeds } from '../contracts/ledger.ts';
 import type { Recovery, Step, StepSource } from '../contracts/recovery.ts';
 import type { RecoveredNode } from '../deployment/node.ts';
+import { listLedgers } from '../deployment/node.ts';
+import { findGroupRules } from '../survey/group-rules.ts';
 
 // How a restore and a failover add what the nodes' ledgers need to their steps.
 
@@ -11,10 +15,8 @@ export async function buildLedgerNeeds(
   source: StepSource,
   plan: DatabaseOrFailoverPlan,
   nodes: readonly RecoveredNode[],
-  ledgers: Readonly<Record<string, RestoreLedger>>,
 ): Promise<LedgerNeeds[]> {
-  const build = async (node: RecoveredNode) =>
-    (await ledgers[node.protocol.name]?.buildNeeds?.(source, node, plan)) ?? [];
+  const build = async (node: RecoveredNode) => (await node.ledger.buildNeeds?.(source, node, plan)) ?? [];
   return (await mapConcurrent(nodes, build)).flat();
 }
 
@@ -45,3 +47,13 @@ export const combineFindings =
   (needs: readonly LedgerNeeds[]): NonNullable<Recovery['listFindings']> =>
   async (run) =>
     mergeFindings(await mapConcurrent(needs, (each) => each.listFindings(run)));
+
+const NO_GROUPS: GroupSteps = { compare: [], surroundStart: (start) => start, amend: (step) => step, after: [] };
+
+export async function buildGroupSteps(
+  source: StepSource,
+  plan: DatabasePlan,
+  nodes: readonly RecoveredNode[],
+): Promise<GroupSteps> {
+  return (await findGroupRules(listLedgers(nodes))?.buildSteps(source, plan, nodes)) ?? NO_GROUPS;
+}

@@ -4,7 +4,6 @@ import type { StepCheck } from '#core/restore/steps.ts';
 import { byHand, cannotTell, DONE, notDone } from '#core/restore/steps.ts';
 import { GENERATION_ROLES, isOfEndedGeneration, isOutOfService } from '#core/sets/generations.ts';
 import type { Reading } from '#core/sets/positions.ts';
-import { checkOrdering, withSequencers } from '#ledgers/canton/restore/steps/ordering.ts';
 import type { Context } from '../../shared/context.ts';
 import type { RunState, Step } from '../contracts/recovery.ts';
 import { checkDeploymentUp } from '../deployment/control.ts';
@@ -31,7 +30,7 @@ export interface Position {
 export async function readPositions(ctx: Context, node: RecoveredNode): Promise<Position[]> {
   const { read, processed } = node.protocol.positions;
   const positions: Position[] = [];
-  const databases = openRestoredDatabases(ctx, withSequencers(node));
+  const databases = openRestoredDatabases(ctx, node.ledger.ordering?.addWitnesses(node) ?? node);
   const own = databases.filter(isCantonNode);
   // An app also advances by reading what its participant had before the loss.
   for (const database of own.length > 0 ? own : databases) {
@@ -106,7 +105,7 @@ async function checkMoving(run: RunState, node: RecoveredNode, all: readonly Rec
   const deployed = await checkDeployed(run, node);
   if (deployed?.state === 'not-done') return deployed;
 
-  const ordering = await checkOrdering(run, node);
+  const ordering = (await node.ledger.ordering?.check(run, node)) ?? DONE;
   if (ordering.state !== 'done') return ordering;
 
   const positions = await readPositions(ctx, node);

@@ -15,13 +15,12 @@ import { byHand, cannotTell, DONE, notDone, type StepCheck } from '#core/restore
 import { quoteShellPath } from '#core/text/shell-quote.ts';
 import { mapConcurrent } from '#io/async/map-concurrent.ts';
 import { isDatabaseGone } from '#io/postgres/failures.ts';
-import { listOrderingConditions, noteRestoredBlocks } from '#ledgers/canton/restore/steps/ordering.ts';
 import { readRestoreLog } from '#vault/sets/backup-guard.ts';
 import { findNewestManifest } from '#vault/sets/newest.ts';
 import { DatabaseUnseen } from '../../shared/logins/database-access.ts';
 import { type DatabaseOrFailoverPlan } from '../contracts/ledger.ts';
 import type { RunCondition, RunState, Step, StepSource } from '../contracts/recovery.ts';
-import { findSetOf, openRestoredDatabases, type RecoveredNode } from '../deployment/node.ts';
+import { findSetOf, listLedgers, openRestoredDatabases, type RecoveredNode } from '../deployment/node.ts';
 import { comparePositionsAfterFailover } from '../failover/check.ts';
 import { pickAccessBeyondPlan } from '../shared/commands.ts';
 import { START_AGAIN } from '../shared/conditions.ts';
@@ -121,7 +120,7 @@ async function noteRestoredState(run: RunState, nodes: readonly RecoveredNode[])
     }
   }
 
-  failures.push(...(await noteRestoredBlocks(run, nodes)));
+  for (const { ordering } of listLedgers(nodes)) failures.push(...((await ordering?.noteRestored(run, nodes)) ?? []));
   const failure = failures.find((each) => isUnread(each) || !(each instanceof DatabaseUnseen)) ?? failures[0];
   if (failure !== undefined) throw failure;
   run.notes.delete(RESTORED_STATE_UNREAD);
@@ -171,7 +170,8 @@ export function listPositionConditions(plan: DatabaseOrFailoverPlan, nodes: read
     remedy: START_AGAIN,
     answeredBy: 'compare',
   };
-  return compared.length === 0 ? [] : [...own, fit, ...compared.flatMap(listOrderingConditions)];
+  const ordering = compared.flatMap((node) => node.ledger.ordering?.listConditions(node) ?? []);
+  return compared.length === 0 ? [] : [...own, fit, ...ordering];
 }
 
 async function checkOwnLedger(run: RunState, node: RecoveredNode, all: readonly RecoveredNode[]): Promise<StepCheck> {

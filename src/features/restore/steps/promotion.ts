@@ -4,13 +4,12 @@ import { DONE, notDone } from '#core/restore/steps.ts';
 import { getReadingIfKnown, type Reading } from '#core/sets/positions.ts';
 import type { PostgresSource } from '#io/postgres/connection.ts';
 import { isSuperuser, promoteStandby, queryPromotionTime } from '#io/postgres/replication/promotion.ts';
-import { getOrderingConditionId } from '#ledgers/canton/restore/steps/ordering.ts';
-import { type OrdererProblem, selectHangs } from '#ledgers/canton/restore/survey/orderers.ts';
 import type { Context } from '../../shared/context.ts';
 import type { RunCondition, RunState, Step } from '../contracts/recovery.ts';
 import { assessStandbys } from '../failover/failover.ts';
 import { isOverruled } from '../shared/confirmations.ts';
 import { createFenceStatement } from '../shared/fence-statement.ts';
+import { getOrderingConditionId, type OrdererProblem, selectHangs } from '../shared/orderer-problems.ts';
 import { ConditionFailed } from '../shared/run-errors.ts';
 import type { ConfiguredPart } from '../survey/parts.ts';
 

@@ -14,12 +14,6 @@ import { findUncomparedMembersOfRestoredSources, type OutsideMembers } from '#co
 import { getReadingIfKnown, isOrderOnly } from '#core/sets/positions.ts';
 import type { PostgresSource } from '#io/postgres/connection.ts';
 import { readRecoveryStatus } from '#io/postgres/wal/restored.ts';
-import {
-  findOrdererProblems,
-  type OrdererProblem,
-  type StartingDatabase,
-  toStartingDatabase,
-} from '#ledgers/canton/restore/survey/orderers.ts';
 import type { Context } from '../../shared/context.ts';
 import { openDatabase } from '../../shared/databases/database-readers.ts';
 import { findInRds } from '../../shared/databases/rds-database.ts';
@@ -27,6 +21,7 @@ import { DatabaseSilent, DatabaseUnseen } from '../../shared/logins/database-acc
 import type { PreparedNode } from '../../shared/nodes.ts';
 import { prepareRestoredNode } from '../shared/archive.ts';
 import { listCompletedRestores, readUnmarkedRestoreTime } from '../shared/marks.ts';
+import type { OrdererProblem } from '../shared/orderer-problems.ts';
 import { retryUnread } from '../shared/unread.ts';
 import { formatPartId } from '../shared/wording.ts';
 import {
@@ -37,6 +32,8 @@ import {
   readCurrentPosition,
 } from './parts.ts';
 import { selectStartedParts } from './started-parts.ts';
+import type { StartingDatabase } from './starting-databases.ts';
+import { findOrderingProblems } from './starting-databases.ts';
 import { type PlannedWaits, queryWaitProgress, type WaitState } from './waits.ts';
 
 /** The state of a network during its restore. */
@@ -140,7 +137,7 @@ export async function compareNetworkPositions(
   if (plan.checksOrderers !== true) return comparison;
 
   const starting = inspected.flatMap((each) => each.starting ?? []);
-  return { ...comparison, orderers: await findOrdererProblems(starting, { isRunning: plan.needsWaits }) };
+  return { ...comparison, orderers: await findOrderingProblems(ctx, starting, { isRunning: plan.needsWaits }) };
 }
 
 const getReading = ({ part }: InspectedPart) => getReadingIfKnown(part?.states[0]?.reading);
@@ -244,7 +241,7 @@ async function inspectRestoredPart(
   const stoppedBy = restore === undefined ? (since ?? plan.stoppedBy) : since;
   const unfinished = listUnfinishedRestores(id, since === undefined ? restore : undefined, server?.why);
   return {
-    starting: unfinished.length === 0 ? toStartingDatabase(configured, database, reading, isMoved) : undefined,
+    starting: unfinished.length === 0 ? { part: configured, reading, isMoved, reader: database } : undefined,
     part: { ...configured, states: [{ choice: { kind: 'stay' }, at: ctx.clock.now().getTime(), reading }] },
     since,
     open: [...unfinished, ...(reading.status === 'unknown' ? [`${id}: ${reading.reason}`] : [])],

@@ -4,6 +4,7 @@ import type { BlockFile } from '#core/chain/chain.ts';
 import { getErrorCode, getErrorMessage } from '#core/errors.ts';
 import type { ChainRestorePlan } from '#core/restore/chain-plan.ts';
 import { getStepLabel } from '#core/sets/drill-step-labels.ts';
+import type { RestoredChain } from '#features/restore/contracts/chain.ts';
 import type { RunStep } from '#features/restore/shared/drill-steps.ts';
 import { PlanOutdated } from '#features/restore/shared/errors.ts';
 import { getChainFileKey } from '#vault/layout/layout.ts';
@@ -17,7 +18,7 @@ import { NoRoomForChain } from './errors.ts';
 import type { ChainRestore } from './import-job.ts';
 import { prepareImportOptions } from './import-options.ts';
 import { assertTesseraConfiguredOrWaived } from './private-state.ts';
-import { type RestoredChain, restoreChain } from './restore.ts';
+import { restoreChain } from './restore.ts';
 import { explainLackOfRoom } from './room.ts';
 import {
   assertChainFilesThawed,

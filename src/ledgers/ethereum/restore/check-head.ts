@@ -1,14 +1,9 @@
 import type { BlockRef } from '#core/chain/chain.ts';
+import type { RestoredHead } from '#features/restore/contracts/chain.ts';
 import { toHexQuantity } from '#protocols/ethereum/clients.ts';
 import type { ChainClient } from './client.ts';
 import { ClientFailed, RestoredChainDiffers } from './errors.ts';
 import { type CallClient, withRunningClient } from './running-client.ts';
-
-/** The newest block of the restored node, and the version string of its client. */
-export interface RestoredHead extends BlockRef {
-  readonly stateRoot: string;
-  readonly client: string;
-}
 
 /** The state root is known only for a block that this run has read. The hash covers it too. */
 export interface ExpectedHead extends BlockRef {

@@ -1,39 +1,10 @@
-import * as z from 'zod';
-import { BlockNumber } from '#core/chain/chain.ts';
 import { LedgerholdError, type ReadResult, tryRead } from '#core/errors.ts';
-import type { ChainRestorePlan } from '#core/restore/chain-plan.ts';
-import { CheckedStep } from '#core/restore/steps.ts';
+import type { ChainCheck, ChainCheckRequest, CheckedNode } from '#features/restore/contracts/chain.ts';
 import type { VaultContext } from '#features/shared/context.ts';
 import { UsageError } from '#features/shared/usage-error.ts';
 import { mapConcurrent } from '#io/async/map-concurrent.ts';
 import { pause } from '#local/timers.ts';
 import { findChainConfig, listNamedNodes, type NamedNode, toNamedNode } from './survey.ts';
-
-const CheckedNode = z.strictObject({
-  name: z.string(),
-  /** `crashed`: the node has stored blocks that it does not show, or lacks the state of its newest one. */
-  state: z.enum(['ready', 'behind', 'crashed', 'other-branch', 'unknown']),
-  text: z.string(),
-});
-type CheckedNode = z.infer<typeof CheckedNode>;
-
-export const ChainCheckJson = z.strictObject({
-  /** Only `fits` allows the validators to make blocks. */
-  status: z.enum(['fits', 'forked', 'behind', 'not-compared']),
-  /** The block that every node must have: the highest that the plan knows of, or that a node shows. */
-  block: BlockNumber,
-  nodes: z.array(CheckedNode),
-  steps: z.array(CheckedStep),
-});
-export type ChainCheck = Omit<z.infer<typeof ChainCheckJson>, 'steps'>;
-
-export interface ChainCheckRequest {
-  readonly plan: ChainRestorePlan;
-  /** The nodes' JSON-RPC URLs. Default: the config's nodes. */
-  readonly rpc?: readonly string[] | undefined;
-  /** Repeat the check while a node is behind or does not answer. */
-  readonly wait?: boolean | undefined;
-}
 
 const POLL_INTERVAL_SECONDS = 2;
 

@@ -1,12 +1,13 @@
 import { isStateEncrypted } from '#core/chain/stored-state.ts';
 import type { ChainRestorePlan } from '#core/restore/chain-plan.ts';
 import type { Vault } from '#core/vault.ts';
+import type { ClientOverrides } from '#features/restore/contracts/chain.ts';
 import type { VaultContext } from '#features/shared/context.ts';
 import { describeDatabaseFormat } from '#protocols/ethereum/restore/storage.ts';
 import { askClientIfInstalled } from './compatible-client.ts';
 import type { ChainRestore } from './import-job.ts';
 import { isTesseraConnected } from './private-state.ts';
-import { type ClientOverrides, resolveClientSettings } from './settings.ts';
+import { resolveClientSettings } from './settings.ts';
 import { findFittingBlock, findStates } from './state-source.ts';
 import type { HistoryOptions } from './valid-history.ts';
 

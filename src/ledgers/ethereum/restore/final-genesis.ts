@@ -1,19 +1,11 @@
 import { describeGenesisUse, type GenesisUse } from '#core/chain/genesis-use.ts';
+import type { GenesisOutcome } from '#features/restore/contracts/chain.ts';
 import type { RunStep } from '#features/restore/shared/drill-steps.ts';
 import { NetworkGenesisRefused } from './errors.ts';
 import { mayBeCausedByGenesis, type SwitchingImport } from './genesis-switch.ts';
 import { readGenesisUse } from './genesis-use.ts';
 import { NETWORK_GENESIS } from './import-genesis.ts';
 import { applyGenesis } from './import-job.ts';
-
-/** Which blocks needed which genesis. All fields are absent unless the client has refused a block. */
-export interface GenesisOutcome {
-  readonly genesisUse?: readonly GenesisUse[];
-  /** Why the restored node may refuse the network's next blocks. */
-  readonly genesisDoubt?: string;
-  /** The reason is that the blocks suggest that the nodes run with another genesis. */
-  readonly isUnconfirmed?: true;
-}
 
 /** Gives the database the rules that the nodes run with. The caller must check the head afterwards. */
 export async function finishWithNetworkGenesis(run: SwitchingImport, runStep: RunStep): Promise<GenesisOutcome> {

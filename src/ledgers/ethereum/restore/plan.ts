@@ -4,9 +4,10 @@ import { type BlockFile, getEndBlock } from '#core/chain/chain.ts';
 import { ignoreError } from '#core/errors.ts';
 import { formatSetId, toInstant } from '#core/names.ts';
 import type { ChainRestorePlan, PlannedChainFile } from '#core/restore/chain-plan.ts';
-import { type ListedStep, toListedStep } from '#core/restore/steps.ts';
+import { toListedStep } from '#core/restore/steps.ts';
 import { quoteShellPath } from '#core/text/shell-quote.ts';
 import type { Vault } from '#core/vault.ts';
+import type { ChainPlanResult, ClientOverrides } from '#features/restore/contracts/chain.ts';
 import type { RestorePlanRequest } from '#features/restore/contracts/request.ts';
 import { pickAccessBeyondPlan } from '#features/restore/shared/commands.ts';
 import { writePlan } from '#features/restore/shared/plan-file.ts';
@@ -33,7 +34,7 @@ import { allowDamageInPlan } from './covered-damage.ts';
 import { findOwnNode, type Job, NO_DATADIR } from './job.ts';
 import { listPlanHazards } from './plan-hazards.ts';
 import { readRecoveryTime } from './recovery-time.ts';
-import { type ClientOverrides, type ClientSettings, provideGenesisFile, resolveClientSettings } from './settings.ts';
+import { type ClientSettings, provideGenesisFile, resolveClientSettings } from './settings.ts';
 import { explainPassingOver } from './state-source.ts';
 import { listChainSteps, listFilesOutsideBackup, toStartCommands } from './steps.ts';
 import {
@@ -44,21 +45,6 @@ import {
   type SurveyedChain,
 } from './survey.ts';
 import { assertHistoryVerified, hasPayloadSets, readSoundHistory, type ValidHistory } from './valid-history.ts';
-
-export interface ChainPlanResult {
-  readonly kind: 'chain';
-  readonly status: 'planned';
-  readonly plan: ChainRestorePlan;
-  readonly file: string;
-  /** The file of the changed genesis, if the import needs one. */
-  readonly genesis?: string;
-  /** The time up to which the backup has every block. */
-  readonly recoveryPoint: string;
-  readonly now: Date;
-  readonly steps: readonly ListedStep[];
-  /** The command that carries out the steps. It needs the config and the genesis. */
-  readonly run: string | undefined;
-}
 
 /** The blocks to restore, and the client that imports them. */
 interface Planning {

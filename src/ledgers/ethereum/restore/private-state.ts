@@ -1,4 +1,5 @@
 import { formatCount } from '#core/text/format-count.ts';
+import type { PrivateState } from '#features/restore/contracts/chain.ts';
 import type { RunStep } from '#features/restore/shared/drill-steps.ts';
 import {
   detectTesseraLinkSetting,
@@ -10,12 +11,6 @@ import { isTesseraMissingAllPayloads } from './check-payloads.ts';
 import { discardUnfinishedDatabase, readMark, updateMark } from './datadir.ts';
 import { PrivateStateMissing } from './errors.ts';
 import type { ChainRestore, PreparedImport } from './import-job.ts';
-
-/**
- * Whether private contract state was restored. `none`: nothing shows that the chain has private state. `not-checked`: it
- * may have been built by other rules than the nodes used.
- */
-export type PrivateState = 'none' | 'restored' | 'left-out' | 'not-checked';
 
 type TesseraSetup = Pick<ChainRestore, 'client' | 'places' | 'environment' | 'acceptsNoPrivateState'>;
 

@@ -1,20 +1,16 @@
 import { mkdir } from 'node:fs/promises';
 import { CHECK_HEAD_STEP } from '#core/chain/recovery-time.ts';
+import type { PrivateState, RestoredChain } from '#features/restore/contracts/chain.ts';
 import type { RunStep } from '#features/restore/shared/drill-steps.ts';
-import { type RestoredHead, verifyHeadWithClient } from './check-head.ts';
+import { verifyHeadWithClient } from './check-head.ts';
 import { withTemporaryNodeKey } from './datadir.ts';
-import { finishWithNetworkGenesis, type GenesisOutcome } from './final-genesis.ts';
+import { finishWithNetworkGenesis } from './final-genesis.ts';
 import { openSwitchingImport } from './genesis-switch.ts';
 import { openGenesisVersions } from './genesis-versions.ts';
 import { type BetweenBatches, importBlocks } from './import-blocks.ts';
 import { applyGenesis, type ChainRestore, prepareImport } from './import-job.ts';
-import { checkPrivateState, hasChangedPastRules, type PrivateState } from './private-state.ts';
+import { checkPrivateState, hasChangedPastRules } from './private-state.ts';
 import { prepareStartingPoint } from './start-point.ts';
-
-export interface RestoredChain extends GenesisOutcome {
-  readonly head: RestoredHead;
-  readonly privateState: PrivateState;
-}
 
 const PRIVATE_STATE_NOTES: Partial<Record<PrivateState, string>> = {
   'left-out': '; without private state',

@@ -6,6 +6,7 @@ import { isChainNode } from '#config/order.ts';
 import type { Config } from '#config/schema.ts';
 import type { ChainRecord } from '#core/chain/chain.ts';
 import type { ClientContainer } from '#core/restore/client-container.ts';
+import type { ClientOverrides } from '#features/restore/contracts/chain.ts';
 import type { LoadedConfig } from '#features/shared/config.ts';
 import type { VaultContext } from '#features/shared/context.ts';
 import { writeNewFile } from '#features/shared/system/new-file.ts';
@@ -16,15 +17,6 @@ import { CLIENTS, type Client } from '#protocols/ethereum/clients.ts';
 import { CLIENT_COMMANDS } from '#protocols/ethereum/restore/client-commands.ts';
 import { readStoredGenesis } from '#vault/chain/genesis.ts';
 import { resolveContainer } from './container.ts';
-
-/** Options for a client. Each replaces the value of the config. */
-export interface ClientOverrides {
-  readonly client?: Client;
-  readonly binary?: string | undefined;
-  readonly genesis?: string | undefined;
-  /** Takes the vault's genesis even if the config's file is there. */
-  readonly prefersStored?: boolean;
-}
 
 export interface ClientSettings {
   readonly client: Client;

@@ -12,6 +12,7 @@ import type { Clock, Encryption, Signer } from '#core/ports.ts';
 import type { Artifact } from '#core/sets/receipts.ts';
 import { formatBytes } from '#core/text/format-bytes.ts';
 import { isSameVault, type Vault, type VaultJanitor } from '#core/vault.ts';
+import type { RestoredHead } from '#features/restore/contracts/chain.ts';
 import type { DrillStep } from '#features/restore/shared/drill-steps.ts';
 import { UsageError } from '#features/shared/usage-error.ts';
 import { readGenesisJson } from '#features/verify/genesis.ts';
@@ -25,7 +26,6 @@ import { createStateStem, listStates, removeStates } from '#vault/chain/stored-s
 import { putSigned } from '#vault/logs/documents.ts';
 import { storeSignerPublicKey } from '#vault/logs/trust.ts';
 import { storeArtifact } from '#vault/transfer/artifact.ts';
-import type { RestoredHead } from './check-head.ts';
 import { mayHoldPrivateState } from './check-payloads.ts';
 import { readMark, updateMark } from './datadir.ts';
 import { ClientFailed } from './errors.ts';

@@ -42,6 +42,7 @@ import { listFolderArgs, loadConfiguredNode } from '../replication/use-cases/loc
 import { restoreDatabase } from '../replication/use-cases/restore.ts';
 import { parseWallet } from '../replication/wallet/address.ts';
 import { readPostgresState } from '../replication/wallet/read.ts';
+import { CLOSE_CHANNELS } from './hazards.ts';
 import { createOutputFolders } from './output-folders.ts';
 import { compareReplicaWithRecords } from './seen-versions.ts';
 import {
@@ -56,8 +57,6 @@ import {
   readWalletOption,
   WALLET_ARG,
 } from './target.ts';
-
-export const CLOSE_CHANNELS = 'close-channels';
 
 export const CLOSING_ADVICE = byHand(
   `only if the newest database is lost for good, run \`ledgerhold restore run --accept ${CLOSE_CHANNELS}\``,

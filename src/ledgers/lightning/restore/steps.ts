@@ -26,15 +26,8 @@ import {
   requireReplicated,
 } from './conditions.ts';
 import { buildExternalSteps, requireFitDatabase, requireNewestDatabase } from './external.ts';
-import {
-  CLOSE_CHANNELS,
-  CLOSING_ADVICE,
-  checkReplica,
-  confirmFreshFiles,
-  fetchDatabase,
-  restoreFiles,
-  START_SCRIPT,
-} from './files.ts';
+import { CLOSING_ADVICE, checkReplica, confirmFreshFiles, fetchDatabase, restoreFiles, START_SCRIPT } from './files.ts';
+import { CLOSE_CHANNELS } from './hazards.ts';
 import { hasDatabase, isDatabaseExternal, type LightningTarget, openRpc } from './target.ts';
 import { buildReplicaTest } from './test-replica.ts';
 

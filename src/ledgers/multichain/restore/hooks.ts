@@ -1,3 +1,7 @@
 import type { RestoreLedger } from '#features/restore/contracts/ledger.ts';
+import { buildWalletRecovery } from '#features/restore/steps/wallet.ts';
+import { buildMultiChainSteps } from './steps.ts';
 
-export const multichainRestore: RestoreLedger = {};
+export const multichainRestore: RestoreLedger = {
+  buildRecovery: (...args) => buildWalletRecovery(...args, buildMultiChainSteps),
+};

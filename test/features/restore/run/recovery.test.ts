@@ -259,7 +259,7 @@ describe('the wait for a ledger whose mediator is idle', () => {
       databases: new Map(roles.map((role) => [role, { url: `postgres://canton@127.0.0.1:1/${role}` }])),
     };
     const parts = roles.map((role) => ({ component: role, role }));
-    const node = { name: 'bank', protocol: canton, parts, sets: [], prepared } as unknown as RecoveredNode;
+    const node = { name: 'bank', protocol: canton, ledger: {}, parts, sets: [], prepared } as unknown as RecoveredNode;
     world.staysOffline = !connects;
     world.start();
     const run = {

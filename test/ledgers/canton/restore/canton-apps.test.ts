@@ -49,7 +49,7 @@ await replaceExports('vault/sets/newest', {
 const { buildSpliceNeeds } = await import('#ledgers/canton/restore/splice.ts');
 const { buildCantonNeeds } = await import('#ledgers/canton/restore/needs.ts');
 const { buildComposeOfflineStart } = await import('#ledgers/canton/restore/splice-offline.ts');
-const { buildStartSteps } = await import('#features/restore/steps/start.ts');
+const { buildStartSteps } = await import('#ledgers/canton/restore/steps/start.ts');
 
 const HOUR_MS = 3_600_000;
 const SEALED_AT = '2026-11-01T00:00:00Z';

@@ -3,7 +3,6 @@ import { addTransitiveReaders, listAffectedPartsReadersFirst } from '#core/resto
 import { addPointInTimeStates, expandLostComponents } from '#core/restore/points.ts';
 import type { Context } from '#features/shared/context.ts';
 import { UsageError, warnOfIgnoredOptions } from '#features/shared/usage-error.ts';
-import { readSynchronizerParts } from '#ledgers/canton/restore/plan/synchronizers.ts';
 import { getProtocol } from '#protocols/registry.ts';
 import { assertSupportedRequest, type RestorePlanRequest } from '../../contracts/request.ts';
 import { mapPartIdsToWalArchiveServers, type Points, resolveRestorePoints } from '../../kinds/points.ts';
@@ -92,7 +91,6 @@ export async function surveyArchivedLogs(
     parts: listPresentStates(databases, logs, now),
     lost: new Set(logs.points.keys()),
     addPoints: (parts) => addPointInTimeStates(parts, logs.points, logs.at, logs.staying),
-    synchronizerParts: await readSynchronizerParts(ctx, databases, logs.points),
     isOfLogsOnly: true,
     backups: new Map(),
     options: { vault, now, publicKeys: [], accept: [], lookupProtocol: getProtocol },

@@ -2,11 +2,13 @@ import { join } from 'node:path';
 import type { CommandOptions, Context } from '#features/shared/context.ts';
 import { parseRequestTime } from '#features/shared/requests/request-time.ts';
 import { refuseOptions } from '#features/shared/usage-error.ts';
+import { mapConcurrent } from '#io/async/map-concurrent.ts';
 import { withReadCache } from '#vault/verify/read-cache.ts';
 import { assertSupportedRequest, type RestorePlanRequest } from '../../contracts/request.ts';
 import { resolveSurveyOptions } from '../../survey/choose-set.ts';
 import { readOutsideMembers } from '../../survey/members.ts';
 import { planRecovery } from '../planner.ts';
+import { finishPlan } from '../set-plan.ts';
 import { listNetworkCautions } from './cautions.ts';
 import { type ArchivedLoss, surveyArchivedLogs } from './log-survey.ts';
 import {
@@ -28,9 +30,11 @@ export async function planNetworkRestore(
   const { vault, now } = survey.options;
   const folder = request.out ?? getDefaultPlanFolder(ctx, now);
 
-  const recovery = await planRecovery(ctx, request, survey, {
-    getFile: ({ backup, byLog }) => join(folder, `${backup.id.replace('/', '-')}${byLog ? '-log' : ''}.json`),
-    complete: async (plan) => ({ ...plan, partOf: NETWORK_PLAN_FILE }),
+  const recovery = await planRecovery(ctx, request, survey);
+  const restores = await mapConcurrent(recovery.plans, (draft) => {
+    const { backup, byLog } = draft.chosen;
+    const file = join(folder, `${backup.id.replace('/', '-')}${byLog ? '-log' : ''}.json`);
+    return finishPlan(ctx, request, survey, { ...draft, plan: { ...draft.plan, partOf: NETWORK_PLAN_FILE } }, file);
   });
 
   // A restore by archived logs needs no public key, but a named vault is where its run keeps its records.
@@ -41,7 +45,7 @@ export async function planNetworkRestore(
     vault,
     folder,
     parts: recovery.components,
-    restores: survey.isOfLogsOnly === true ? undefined : recovery.plans.map(({ planned }) => planned),
+    restores: survey.isOfLogsOnly === true ? undefined : restores,
     servers: recovery.servers.length === 0 ? undefined : recovery.servers,
     outside: await readOutsideMembers(vault, recovery.components, survey.laws),
     cautions: await listNetworkCautions(ctx, request, survey, recovery),

@@ -3,18 +3,18 @@ import { addPointInTimeStates, expandLostComponents } from '#core/restore/points
 import { VaultUnavailable } from '#core/vault.ts';
 import { createViolation } from '#core/verify/proof.ts';
 import type { Context } from '#features/shared/context.ts';
-import { listDatabaseIds, readSynchronizers } from '#ledgers/canton/restore/survey/sequencers.ts';
 import { getProtocol } from '#protocols/registry.ts';
 import type { Backup } from '#vault/sets/catalogue.ts';
 import { toVerifiedSet } from '#vault/verify/verified-set.ts';
 import type { RestorePlanRequest } from '../../contracts/request.ts';
 import { mapPartIdsToWalArchiveServers, mapPointsByComponent, resolveRestorePoints } from '../../kinds/points.ts';
 import { readEveryByte } from '../../survey/candidates.ts';
+import { loadGroupRules } from '../../survey/group-rules.ts';
 import { listConfiguredDatabasesWithInvariants, listInvariants, resolvePartIds } from '../../survey/parts.ts';
 import { selectStartedParts } from '../../survey/started-parts.ts';
 import type { SurveyOptions } from '../../survey/stored-sets.ts';
 import { surveyAffectedParts } from '../../survey/survey-parts.ts';
-import type { PlanSurvey, SurveyedDatabases } from '../set-plan.ts';
+import type { PlanSurvey, SurveyedDatabases } from '../plan-survey.ts';
 
 export type NetworkSurvey = PlanSurvey & SurveyedDatabases;
 
@@ -38,17 +38,17 @@ export async function surveyNetwork(
     request.at === undefined ? undefined : await resolveRestorePoints(ctx, request, goingBack, invariants, lost);
   // A server is rolled back as a whole, so nothing on it can stay as it is.
   const replaced = new Set([...lost, ...[...moving].filter((id) => servers.has(id) && !logs?.staying.has(id))]);
-  // A surviving sequencer may have to go back with its peers.
-  const synchronizers = await readSynchronizers(ctx, options.vault, replaced);
-  const peers = synchronizers.flatMap(({ sequencers }) => sequencers.flatMap(listDatabaseIds));
+  // A surviving member of a group may have to go back with its peers.
+  const groups = await loadGroupRules(ctx);
+  const members = (await groups?.listMembers(ctx, options.vault, replaced)) ?? [];
+  const peers = members.flatMap(({ database, companion }) => [...new Set([database, companion])]);
   const survey = await surveyAffectedParts(ctx, configured, replaced, { ...options, historyAt: logs?.at }, peers);
 
-  // An orderer is a part of its sequencer's process, so one that does not answer is lost with it.
-  const orderers = synchronizers
-    .flatMap(({ sequencers }) => sequencers)
-    .filter(({ sequencer, orderer }) => lost.has(sequencer.id) && survey.unread.has(orderer.id))
-    .map(({ orderer }) => orderer.id);
-  if (orderers.length > 0) return surveyNetwork(ctx, { ...request, lost: [...named, ...orderers] }, options);
+  // A companion is a part of its member's process, so one that does not answer is lost with it.
+  const companions = members
+    .filter(({ database, companion }) => lost.has(database) && survey.unread.has(companion))
+    .map(({ companion }) => companion);
+  if (companions.length > 0) return surveyNetwork(ctx, { ...request, lost: [...named, ...companions] }, options);
 
   return {
     ...survey,

@@ -1,8 +1,8 @@
 import { listNodesSourcesFirst } from '#core/restore/fitting-sets.ts';
 import type { VaultContext } from '#features/shared/context.ts';
 import { UsageError } from '#features/shared/usage-error.ts';
-import type { ChainPlanResult } from '#ledgers/ethereum/restore/plan.ts';
 import { listVaultSubfolderNames } from '#vault/logs/manifests.ts';
+import type { ChainPlanResult } from '../../contracts/chain.ts';
 import { assertSupportedRequest, type RestorePlanRequest } from '../../contracts/request.ts';
 import { listVaultInvariants, readDatabasesFromNewestManifests } from '../network/vault-nodes.ts';
 import { type NodePlanResult, planNodeRestore } from './plan.ts';

@@ -5,13 +5,13 @@ import { getRecoveryPoint } from '#core/sets/recovery-point.ts';
 import type { VaultContext } from '#features/shared/context.ts';
 import { writeNewFile } from '#features/shared/system/new-file.ts';
 import { formatVaultAddress } from '#features/shared/vaults.ts';
-import type { SynchronizerCaution } from '#ledgers/canton/restore/plan/synchronizers.ts';
-import type { ChainPlanResult } from '#ledgers/ethereum/restore/plan.ts';
 import { resolveTrustedKeys } from '#vault/logs/trust.ts';
 import { findNewestPassedDrill } from '#vault/sets/drills.ts';
 import { withReadCache } from '#vault/verify/read-cache.ts';
+import type { ChainPlanResult } from '../../contracts/chain.ts';
+import type { GroupCaution } from '../../contracts/groups.ts';
 import { assertSupportedRequest, type RestorePlanRequest } from '../../contracts/request.ts';
-import { findOwnBackup } from '../../ledgers/ledgers.ts';
+import { findOwnBackup } from '../../ledgers/own-restore.ts';
 import { formatPlanCommand } from '../../shared/commands.ts';
 import { writePlan } from '../../shared/plan-file.ts';
 import { listWaitAdvice } from '../../steps/closing.ts';
@@ -23,6 +23,7 @@ import type { PlanOutline } from '../outline/outline.ts';
 import { planRecovery } from '../planner.ts';
 import { joinRunbookLines } from '../runbooks/markdown.ts';
 import { formatRunbook } from '../runbooks/runbook.ts';
+import { finishPlan } from '../set-plan.ts';
 import type { PlannedNode } from './planned.ts';
 import { type NodeSurvey, surveyNode } from './survey.ts';
 
@@ -43,7 +44,7 @@ export async function planNodeRestore(
   const now = ctx.clock.now();
   const vault = withReadCache(await ctx.openVault());
   if (request.at !== undefined) assertSupportedRequest(ctx, request, 'point-in-time');
-  const own = await findOwnBackup(vault, request);
+  const own = await findOwnBackup(ctx, vault, request);
   if (own !== undefined) return own.plan(ctx, request);
   const survey = await surveyNode(ctx, request, { vault, now, earlier: alreadyPlannedSets });
   const planned = await createNodePlan(ctx, request, survey);
@@ -64,19 +65,20 @@ async function createNodePlan(
   const { configured, network, verify } = survey;
   const { vault, now, accept, publicKeys } = verify;
   const findConfigOf = (plan: RestorePlan) => (configured?.config.network === plan.network ? configured : undefined);
-  const { plans, cautions } = await planRecovery(ctx, request, survey, {
-    getFile: ({ backup }) =>
-      request.out ?? `restore-${backup.id.split('/')[0]}-${request.at === undefined ? backup.seq : 'log'}.json`,
-    async complete(plan, { set, file, warnings }) {
-      const outside = await readMembersOutsidePlan(vault, findConfigOf(plan), plan, set);
-      const advice = [...warnings.map((message) => ({ code: 'BACKUP_WARNING', message })), ...plan.advice];
-      if (findConfigOf(plan) !== undefined) advice.push(...listWaitAdvice(ctx, plan, file));
-      return { ...replaceAdvice(plan, advice), ...(outside.length > 0 && { outside }) };
-    },
-  });
-  if (plans[0] === undefined) throw new TypeError('a whole node has no plan');
-  const { chosen } = plans[0];
-  const planned = { ...plans[0].planned, plan: addCautions(plans[0].planned.plan, cautions) };
+  const { plans, cautions } = await planRecovery(ctx, request, survey);
+  const [draft] = plans;
+  if (draft === undefined) throw new TypeError('a whole node has no plan');
+
+  const { chosen } = draft;
+  const { id, seq } = chosen.backup;
+  const file = request.out ?? `restore-${id.split('/')[0]}-${request.at === undefined ? seq : 'log'}.json`;
+  const outside = await readMembersOutsidePlan(vault, findConfigOf(draft.plan), draft.plan, draft.set);
+  const advice = [...draft.warnings.map((message) => ({ code: 'BACKUP_WARNING', message })), ...draft.plan.advice];
+  if (findConfigOf(draft.plan) !== undefined) advice.push(...listWaitAdvice(ctx, draft.plan, file));
+  const plan = { ...replaceAdvice(draft.plan, advice), ...(outside.length > 0 && { outside }) };
+  const finished = await finishPlan(ctx, request, survey, { ...draft, plan }, file);
+
+  const planned = { ...finished, plan: addCautions(finished.plan, cautions) };
   const choices = listPlannedChoices(planned.plan);
   const sameNetwork = findConfigOf(planned.plan);
   const peerHelp = listPlannedPeerHelp([planned.plan]);
@@ -100,7 +102,7 @@ async function createNodePlan(
 }
 
 /** Puts each caution into the notices of its sequencer. */
-function addCautions(plan: RestorePlan, cautions: readonly SynchronizerCaution[]): RestorePlan {
+function addCautions(plan: RestorePlan, cautions: readonly GroupCaution[]): RestorePlan {
   const components = plan.components.map((part) => {
     const own = cautions.filter(({ about }) => about === `${plan.node}/${part.component}`);
     return addNotices(

@@ -8,7 +8,7 @@ import { resolveBackedUpNode, resolveSurveyOptions, surveyWholeNode } from '../.
 import { listConfiguredDatabasesWithInvariants, listInvariants } from '../../survey/parts.ts';
 import type { SurveyOptions } from '../../survey/stored-sets.ts';
 import { mapCrossNodeConflictsBySet, readSetsOfAffectedNodes, type VaultNetwork } from '../network/vault-nodes.ts';
-import type { PlanSurvey } from '../set-plan.ts';
+import type { PlanSurvey } from '../plan-survey.ts';
 import { getRestoreSettings } from '../set-warnings.ts';
 
 export interface NodeSurvey extends PlanSurvey {

@@ -1,4 +1,6 @@
 import { defineError } from '#core/errors.ts';
+import type { OrderingWatch, TestMachine } from '#features/restore/contracts/ordering.ts';
+import type { RestorableSet } from '#features/restore/shared/planned-set.ts';
 import { parseConnection } from '#io/postgres/connection.ts';
 import { withDatabaseServer } from '#io/postgres/servers/database-server.ts';
 import type { DatabaseLogin } from '#io/postgres/servers/isolated.ts';
@@ -9,7 +11,7 @@ import {
   describeSilence,
   ORDERER_GUIDE,
 } from '#protocols/canton/orderer/messages.ts';
-import { listQuorumPairs, type SynchronizerPart } from '#protocols/canton/orderer/outlook.ts';
+import { listBackedUpParts, listQuorumPairs, type SynchronizerPart } from '#protocols/canton/orderer/outlook.ts';
 import {
   getSilenceSeconds,
   hasPeerWithBlocks,
@@ -52,8 +54,25 @@ async function hasClients({ url, database }: DatabaseLogin, environment: Environ
   return clients.some(({ ours }) => !ours);
 }
 
+/** Undefined if the backup has no sequencer that must deliver a block. */
+export async function watchTestedSequencers(
+  { manifest, proof, protocol }: RestorableSet,
+  logins: ReadonlyMap<string, DatabaseLogin>,
+  { environment, elapsed }: TestMachine,
+): Promise<OrderingWatch | undefined> {
+  const ends = [...proof.receipts].flatMap(([component, { end }]) => (end ? [[component, end.value] as const] : []));
+  const backedUp = listBackedUpParts(manifest.value, new Map(ends), protocol);
+  const sequencers = await readTestedSequencers(backedUp, logins, environment);
+  if (sequencers.length === 0) return undefined;
+
+  return {
+    assertNoHang: createHangWatch(sequencers, elapsed),
+    waitForOrdering: async (pause) => (await waitForBlocks(sequencers, elapsed, pause)).join('; '),
+  };
+}
+
 /** Reads the restored BFT sequencers that are a quorum of their synchronizer. Call it before the node starts. */
-export async function readTestedSequencers(
+async function readTestedSequencers(
   parts: readonly SynchronizerPart[],
   logins: ReadonlyMap<string, DatabaseLogin>,
   environment: Environment,
@@ -87,7 +106,7 @@ export async function readTestedSequencers(
 }
 
 /** Throws `SequencerHangs` if a started sequencer's rows predict a hang, and it has indeed delivered no block. */
-export async function assertNoHang(sequencers: readonly TestedSequencer[]): Promise<void> {
+async function assertNoHang(sequencers: readonly TestedSequencer[]): Promise<void> {
   for (const { component, restart, restoredHeight, readHeight, isStarted } of sequencers) {
     if (restart.kind === 'hangs' && (await isStarted()) && (await readHeight()) <= restoredHeight)
       throw new SequencerHangs(describeHang(component, restart.cause));
@@ -101,7 +120,7 @@ export const BLOCK_WAIT_SECONDS = 120;
  * For a node that is not healthy yet. The result throws `SequencerHangs` once a sequencer that is predicted to hang has
  * run for `BLOCK_WAIT_SECONDS`, or has run and ended.
  */
-export function createHangWatch(sequencers: readonly TestedSequencer[], elapsed: () => number) {
+function createHangWatch(sequencers: readonly TestedSequencer[], elapsed: () => number) {
   const suspects = sequencers.filter(({ restart }) => restart.kind === 'hangs');
   const startedAt = new Map<TestedSequencer, number>();
 
@@ -115,8 +134,38 @@ export function createHangWatch(sequencers: readonly TestedSequencer[], elapsed:
   };
 }
 
+/** Resolves to one sentence for each sequencer. Only an expected silence may last beyond the time limit. */
+async function waitForBlocks(
+  sequencers: readonly TestedSequencer[],
+  elapsed: () => number,
+  pause: () => Promise<Error | undefined>,
+): Promise<string[]> {
+  const deadline = elapsed() + BLOCK_WAIT_SECONDS * 1000;
+  const texts: string[] = [];
+
+  for (const sequencer of sequencers) {
+    let text = await describeOrdering(sequencer);
+    while (text === undefined && elapsed() < deadline) {
+      const ended = await pause();
+      if (ended !== undefined) {
+        await assertNoHang(sequencers);
+        throw ended;
+      }
+      text = await describeOrdering(sequencer);
+    }
+
+    text ??= describeExpectedSilence(sequencer);
+    if (text === undefined) {
+      await assertNoHang(sequencers);
+      throw new NoNewBlock(sequencer);
+    }
+    texts.push(text);
+  }
+  return texts;
+}
+
 /** What is known of one sequencer after the node has become healthy. Undefined if the test must wait for its next block. */
-export async function describeOrdering(tested: TestedSequencer): Promise<string | undefined> {
+async function describeOrdering(tested: TestedSequencer): Promise<string | undefined> {
   const { component, restoredHeight, restart } = tested;
   const height = await tested.readHeight();
   const silence = describeExpectedSilence(tested);
@@ -130,7 +179,7 @@ export async function describeOrdering(tested: TestedSequencer): Promise<string 
   return isTooLong ? `not awaited: ${silence}` : undefined;
 }
 
-export function describeExpectedSilence({ component, restart }: TestedSequencer): string | undefined {
+function describeExpectedSilence({ component, restart }: TestedSequencer): string | undefined {
   if (restart.kind !== 'silent') return undefined;
   return `${describeMissingBlocks(component, restart.missingBlocks)}, so after a restore the synchronizer ${describeSilence(restart.missingBlocks)}`;
 }

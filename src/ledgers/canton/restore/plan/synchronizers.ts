@@ -3,9 +3,10 @@ import type { Point } from '#core/restore/points.ts';
 import { findNewestEventTime } from '#core/restore/survivors.ts';
 import { getReadingIfKnown, type KnownReading } from '#core/sets/positions.ts';
 import { formatSeconds } from '#core/time/format-seconds.ts';
+import type { GroupCaution } from '#features/restore/contracts/groups.ts';
 import { findSetNode } from '#features/restore/deployment/node.ts';
 import { findLog } from '#features/restore/kinds/kinds.ts';
-import type { ChosenSet, PlanSurvey } from '#features/restore/plan/set-plan.ts';
+import type { ChosenSet, PlanSurvey } from '#features/restore/plan/plan-survey.ts';
 import type { ConfiguredPart } from '#features/restore/survey/parts.ts';
 import type { AssessedPart } from '#features/restore/survey/stored-sets.ts';
 import { readLiveDatabase } from '#features/restore/survey/survivors.ts';
@@ -26,11 +27,9 @@ import { listStoredParts } from '#vault/checks/stored-parts.ts';
 import type { Backup } from '#vault/sets/catalogue.ts';
 import { readBackedUpPart } from '../survey/sequencers.ts';
 
-/** What the operator must know about a restored sequencer. */
-export interface SynchronizerCaution {
-  /** `<node>/<component>`. */
-  readonly about: string;
-  readonly text: string;
+export interface SynchronizerSurvey extends PlanSurvey {
+  /** By id: what a survey of logs only knows about the sequencers and orderers of the nodes that go back. */
+  readonly synchronizerParts?: ReadonlyMap<string, SynchronizerPart>;
 }
 
 interface Choice {
@@ -41,7 +40,7 @@ interface Choice {
 }
 
 /** The databases of a plan in their chosen states. */
-export function listChosenParts(choice: Choice, survey: PlanSurvey): SynchronizerPart[] {
+export function listChosenParts(choice: Choice, survey: SynchronizerSurvey): SynchronizerPart[] {
   const chosen = choice.parts.flatMap((part, index) =>
     part.component === undefined
       ? listPartsOfNode(choice.sets[0], survey)
@@ -56,9 +55,9 @@ export function listChosenParts(choice: Choice, survey: PlanSurvey): Synchronize
  */
 export function listSynchronizerCautions(
   choice: Choice,
-  survey: PlanSurvey,
+  survey: SynchronizerSurvey,
   judged: readonly string[],
-): SynchronizerCaution[] {
+): GroupCaution[] {
   const parts = listChosenParts(choice, survey);
   const problems = findRestartProblems(parts).map((problem) => {
     const sentences = [`${describeRestartProblem(problem)}.`, ...describeAlternative(problem, choice)];
@@ -131,7 +130,7 @@ function toSurvivor(known: SynchronizerPart, reading: KnownReading | undefined, 
   return { ...survivor, at: Math.min(now, findNewestEventTime(reading) ?? now), reading, isExact: true };
 }
 
-function listPartsOfNode(chosen: ChosenSet | undefined, survey: PlanSurvey): SynchronizerPart[] {
+function listPartsOfNode(chosen: ChosenSet | undefined, survey: SynchronizerSurvey): SynchronizerPart[] {
   if (chosen === undefined) return [];
 
   const points = survey.getPoints(chosen);
@@ -141,7 +140,11 @@ function listPartsOfNode(chosen: ChosenSet | undefined, survey: PlanSurvey): Syn
   });
 }
 
-function toChosenPart(part: AssessedPart, decision: Decision | undefined, survey: PlanSurvey): SynchronizerPart[] {
+function toChosenPart(
+  part: AssessedPart,
+  decision: Decision | undefined,
+  survey: SynchronizerSurvey,
+): SynchronizerPart[] {
   const choice = decision?.choice;
   if (choice === undefined || choice.kind === 'repair') return [];
 

@@ -10,6 +10,7 @@ import {
   type RestoredDatabaseReader,
 } from '#features/restore/deployment/node.ts';
 import { isOverruled } from '#features/restore/shared/confirmations.ts';
+import { getOrderingConditionId } from '#features/restore/shared/orderer-problems.ts';
 import { isUnread } from '#features/restore/shared/unread.ts';
 import type { Context } from '#features/shared/context.ts';
 import {
@@ -137,9 +138,6 @@ async function listWaiting({ ctx, notes }: RunState, node: RecoveredNode): Promi
   }
   return waiting;
 }
-
-/** With `--done` and this id, a person overrules the prediction that a sequencer of the node cannot start. */
-export const getOrderingConditionId = (node: string): string => `orders-${node}`;
 
 /** Refuses to start, or to wait for, a sequencer whose rows show that it never delivers another block. */
 export function listOrderingConditions(node: RecoveredNode): RunCondition[] {

@@ -1,8 +1,7 @@
-import * as z from 'zod';
-import type { DatabaseReader } from '#core/aws/probe.ts';
 import { readOrElse } from '#core/errors.ts';
-import { getReadingIfKnown, type Reading } from '#core/sets/positions.ts';
-import type { ConfiguredPart } from '#features/restore/survey/parts.ts';
+import { getReadingIfKnown } from '#core/sets/positions.ts';
+import type { OrdererProblem } from '#features/restore/shared/orderer-problems.ts';
+import type { StartingDatabase } from '#features/restore/survey/starting-databases.ts';
 import { describeStartProblem } from '#protocols/canton/orderer/advice.ts';
 import {
   findRestartProblems,
@@ -11,43 +10,8 @@ import {
   type SynchronizerPart,
 } from '#protocols/canton/orderer/outlook.ts';
 import { listOrdererPairs } from '#protocols/canton/orderer/pairs.ts';
-import { parseRestartNotes, type RestartState } from '#protocols/canton/orderer/state.ts';
+import { parseRestartNotes, queryRestartState, type RestartState } from '#protocols/canton/orderer/state.ts';
 import { getProtocol } from '#protocols/registry.ts';
-
-/** Why a sequencer would not deliver blocks at once, if it started from its rows and its orderer's as they are now. */
-export const OrdererProblem = z.strictObject({
-  /** `<node>/<component>`. */
-  sequencer: z.string(),
-  /** `cannot-start`: it never delivers a block. `gap`: it drops requests for a while. */
-  kind: z.enum(['cannot-start', 'gap', 'not-checked']),
-  missingBlocks: z.int().optional(),
-  text: z.string(),
-});
-export type OrdererProblem = z.infer<typeof OrdererProblem>;
-
-export const selectHangs = (problems: readonly OrdererProblem[] = []): OrdererProblem[] =>
-  problems.filter(({ kind }) => kind === 'cannot-start');
-
-/** A database as a node would find it: restored, on its standby, or surviving. */
-export interface StartingDatabase {
-  readonly part: ConfiguredPart;
-  readonly reading: Reading;
-  /** False for a database that survives. */
-  readonly isMoved: boolean;
-  readState(): Promise<RestartState>;
-}
-
-export const toStartingDatabase = (
-  part: ConfiguredPart,
-  database: Pick<DatabaseReader, 'readNotes'>,
-  reading: Reading,
-  isMoved: boolean,
-): StartingDatabase => ({
-  part,
-  reading,
-  isMoved,
-  readState: async () => parseRestartNotes(await database.readNotes()),
-});
 
 /**
  * Applies the orderer's rules to each sequencer that has moved, or whose orderer has. `isRunning`: the nodes are expected
@@ -86,7 +50,7 @@ async function readParts(databases: readonly StartingDatabase[]): Promise<Synchr
   const states = new Map<StartingDatabase, RestartState>();
   for (const database of listDecidingDatabases(databases)) {
     const state = await readOrElse(
-      () => database.readState(),
+      () => readState(database),
       (failure) => ({ unread: failure.message }),
     );
     states.set(database, state);
@@ -127,4 +91,8 @@ function toOrdererProblem(problem: RestartProblem): OrdererProblem {
 
   if (problem.kind === 'gap') return { ...described, kind: 'gap', missingBlocks: problem.missingBlocks };
   return { ...described, kind: problem.kind === 'hangs' ? 'cannot-start' : 'not-checked' };
+}
+
+async function readState({ reader }: StartingDatabase): Promise<RestartState> {
+  return 'readNotes' in reader ? parseRestartNotes(await reader.readNotes()) : reader.withSnapshot(queryRestartState);
 }

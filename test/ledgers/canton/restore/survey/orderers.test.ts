@@ -1,13 +1,15 @@
 import { expect, test } from '@jest/globals';
 import type { ConfiguredPart } from '#features/restore/survey/parts.ts';
+import type { StartingDatabase } from '#features/restore/survey/starting-databases.ts';
 import { DatabaseUnavailable } from '#io/postgres/errors.ts';
-import { findOrdererProblems, type StartingDatabase } from '#ledgers/canton/restore/survey/orderers.ts';
+import { findOrdererProblems } from '#ledgers/canton/restore/survey/orderers.ts';
 import type { RestartState } from '#protocols/canton/orderer/state.ts';
 
 function toDatabase(role: string, read: () => RestartState, { isMoved = true, protocol = 'canton' } = {}) {
   const part = { id: `net/${role}`, node: 'net', component: role, role, config: { protocol, components: {} } };
   const reading = { status: 'known' as const, role, identity: null, counters: [] };
-  return { part: part as ConfiguredPart, reading, isMoved, readState: async () => read() } satisfies StartingDatabase;
+  const reader = { withSnapshot: async <T>() => read() as T };
+  return { part: part as ConfiguredPart, reading, isMoved, reader } satisfies StartingDatabase;
 }
 
 const ordererAt = (block: number, epoch = Math.floor(block / 10)): RestartState => ({

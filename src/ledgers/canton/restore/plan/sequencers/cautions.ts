@@ -1,5 +1,6 @@
 import { UNSEEN_PEERS } from '#core/restore/peer-help.ts';
 import { getQuorumSize } from '#core/sets/quorums.ts';
+import type { GroupCaution } from '#features/restore/contracts/groups.ts';
 import { lacksOrderer } from '#protocols/canton/orderer/groups.ts';
 import { selectFirstToStart, sortNewestFirst } from '#protocols/canton/orderer/quorum.ts';
 import {
@@ -10,7 +11,6 @@ import {
   PAIR_ORDERERS,
   SEVERAL_SEQUENCERS_GUIDE,
 } from '#protocols/canton/orderer/quorum-messages.ts';
-import type { SynchronizerCaution } from '../synchronizers.ts';
 import { listPrunedSurvivors, type QuorumOutlook } from './outlook.ts';
 
 const formatIds = (all: readonly { readonly id: string }[]): string => all.map(({ id }) => id).join(', ');
@@ -19,7 +19,7 @@ const OTHER_ORDERING =
   'The backups have no BFT orderer, so the recovery compares no blocks, and the ordering service must still have every block since the backup. This is not tested';
 
 /** Says how a synchronizer with several sequencers comes back, and which survivors were seen. */
-export function describeQuorumOutlook(outlook: QuorumOutlook): SynchronizerCaution[] {
+export function describeQuorumOutlook(outlook: QuorumOutlook): GroupCaution[] {
   const { synchronizer, restored, peerHelp } = outlook;
   const sentences = [
     ...(peerHelp === undefined ? describeRebuild(outlook) : describeCatchUp(outlook)),
@@ -42,7 +42,7 @@ function describeUnnamedOrderers({ synchronizer }: QuorumOutlook): string[] {
 }
 
 /** For restored orderers that no outlook covers, because their sequencers are not known. */
-export const describeAmbiguousOrderers = (ids: readonly string[]): SynchronizerCaution[] =>
+export const describeAmbiguousOrderers = (ids: readonly string[]): GroupCaution[] =>
   ids.slice(0, 1).map((about) => ({
     about,
     text: `the config does not name the sequencer of ${ids.join(', ')}, so the recovery supplies no batches from other orderers, and compares no blocks. ${PAIR_ORDERERS}, and then plan again.`,

@@ -3,7 +3,7 @@ import { NoSafeSet } from '#core/restore/objections.ts';
 import { type PeerHelp, UNSEEN_PEERS } from '#core/restore/peer-help.ts';
 import type { RestorePlanRequest } from '#features/restore/contracts/request.ts';
 import { chooseRecovery, type RecoveryChoice } from '#features/restore/plan/choose.ts';
-import type { ChosenSet, PlanSurvey } from '#features/restore/plan/set-plan.ts';
+import type { ChosenSet, PlanSurvey } from '#features/restore/plan/plan-survey.ts';
 import { listConfiguredDatabasesWithInvariants } from '#features/restore/survey/parts.ts';
 import type { RecoverySurvey } from '#features/restore/survey/stored-sets.ts';
 import { mapConcurrent } from '#io/async/map-concurrent.ts';

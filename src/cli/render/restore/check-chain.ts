@@ -1,7 +1,7 @@
-import type { RenderAdvice } from '#cli/command.ts';
-import { explainMonitor } from '#cli/render/restore/apply-chain.ts';
 import type { ChainRestorePlan } from '#core/restore/chain-plan.ts';
-import type { ChainCheck } from '#ledgers/ethereum/restore/check.ts';
+import type { ChainCheck } from '#features/restore/contracts/chain.ts';
+import type { RenderAdvice } from '../../command.ts';
+import { explainMonitor } from './apply-chain.ts';
 
 export function formatChainCheck(
   { status, block, nodes }: ChainCheck,

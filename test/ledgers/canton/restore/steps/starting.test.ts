@@ -5,7 +5,7 @@ import { loadCantonWorld } from '#test/support/restore/canton-fakes.ts';
 import type { CantonWorld } from '#test/support/restore/canton-world.ts';
 
 const World = await loadCantonWorld();
-const { buildStartSteps, describeLostVetting } = await import('#features/restore/steps/start.ts');
+const { buildStartSteps, describeLostVetting } = await import('#ledgers/canton/restore/steps/start.ts');
 const { selectClosingItems } = await import('#features/restore/steps/closing.ts');
 const { splice } = await import('#protocols/canton/splice/splice.ts');
 const { canton } = await import('#protocols/canton/canton.ts');

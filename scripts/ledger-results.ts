@@ -1,0 +1,3 @@
+// Written by `npm run generate` from the ledgers’ folders.
+export * from '#cli/ledgers/lightning/results.ts';
+export * from '#cli/ledgers/multichain/results.ts';

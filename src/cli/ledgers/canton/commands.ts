@@ -1,0 +1,9 @@
+import type { CommandEntry } from '../../command.ts';
+
+export const cantonCommands: readonly CommandEntry[] = [
+  {
+    name: 'rotation',
+    summary: 'check that a Canton or Splice node’s new key is backed up before its old key is revoked',
+    load: () => import('./rotation.ts'),
+  },
+];

@@ -1,0 +1,3 @@
+// Written by `npm run generate` from the ledgers’ folders.
+export * from './canton/commands.ts';
+export * from './lightning/commands.ts';

@@ -1,0 +1,1 @@
+export const CLOSE_CHANNELS = 'close-channels';
