@@ -1,4 +1,3 @@
-import type { Recovery } from '../../../src/features/restore/contracts/recovery.ts';
 import { loadCantonWorld } from './canton-fakes.ts';
 import type { CantonWorld } from './canton-world.ts';
 
@@ -19,15 +18,3 @@ export const WORLDS = {
   'RDS with a new name': () => RdsWorld.create({ hasNewNames: true }),
   volume: () => VolumeWorld.create(),
 } satisfies Record<string, () => Promise<CantonWorld>>;
-
-const joinIds = (conditions: readonly { readonly id: string }[] = []): string =>
-  conditions.map(({ id }) => id).join(' ');
-
-/** A line for the first conditions, and one for each step: its id, who does it, and its conditions. */
-export function listStepLines({ preconditions, steps }: Recovery): string[] {
-  const lines = steps.map(({ id, action, requires }) => {
-    const by = typeof action === 'string' ? action : 'run';
-    return `${id} (${by}): ${joinIds(requires)}`.trim();
-  });
-  return [`first: ${joinIds(preconditions)}`.trim(), ...lines];
-}

@@ -3,7 +3,8 @@ import { join } from 'node:path';
 import { describe, expect, test } from '@jest/globals';
 import type { RestorePlan } from '../../../../src/core/restore/plan.ts';
 import type { CantonWorld } from '../../../support/restore/canton-world.ts';
-import { listStepLines, WORLDS } from '../../../support/restore/recovery-kinds.ts';
+import { WORLDS } from '../../../support/restore/recovery-kinds.ts';
+import { listStepLines, RELEASED_STEPS } from '../../../support/restore/released-steps.ts';
 
 const { toCanonicalBytes } = await import('../../../../src/core/canonical.ts');
 const { openNotes } = await import('../../../../src/core/restore/notes/notes.ts');
@@ -13,25 +14,28 @@ const { computePlanDigest } = await import('../../../../src/vault/records/restor
 const { buildRecovery } = await import('../../../../src/features/restore/plan/build-recovery.ts');
 const { listLastRuns, openJournal } = await import('../../../../src/features/restore/records/journal.ts');
 const { loadPlan, writePlans } = await import('../../../../src/features/restore/run/plans.ts');
+const { FailoverWorld } = await import('../../../support/restore/failover-world.ts');
+const { SequencersWorld, SurvivorsWorld } = await import('../../../support/restore/sequencers-world.ts');
+const { SpliceWorld } = await import('../../../support/restore/splice-world.ts');
 
-/** What 0.12.0 has made of the same worlds, and the sentences that its own functions write. */
-const RELEASED: { steps: Record<string, string[]>; notes: string[]; after: Record<'canton' | 'splice', string[]> } =
-  JSON.parse(readFileSync(join(import.meta.dirname, '../../../fixtures/restore/release-0.12.0.json'), 'utf8'));
+/** The sentences that 0.12.0 has stored in its plans. */
+const RELEASED: { notes: string[]; after: Record<'canton' | 'splice', string[]> } = JSON.parse(
+  readFileSync(join(import.meta.dirname, '../../../fixtures/restore/release-0.12.0.json'), 'utf8'),
+);
 
-/** The conditions that were added on purpose since. */
-const LATER_CONDITIONS: Readonly<Record<string, string>> = {
-  pgBackRest: ' tablespaces-bank-participant',
-  RDS: ' renamable-bank',
-};
-
-test.each(Object.entries(WORLDS))('the dry run has the steps and conditions of 0.12.0: %s', async (name, create) => {
+// The worlds of the other ledgers replace other modules, so each has a file `same-steps-*` of its own.
+test.each<[string, () => Promise<CantonWorld>]>([
+  ...Object.entries(WORLDS),
+  ['failover', () => FailoverWorld.create()],
+  ['all four sequencers', () => SequencersWorld.create()],
+  ['two of four sequencers', () => SurvivorsWorld.create()],
+  ['Splice validator', () => SpliceWorld.create()],
+])('the dry run has the steps and conditions of 0.13.0: %s', async (name, create) => {
   await using world = await create();
 
   const { recovery } = await world.run({ dryRun: true });
 
-  // A further condition does not keep a run in flight from going on.
-  const lines = listStepLines(recovery).map((line) => line.replace(LATER_CONDITIONS[name] ?? '', ''));
-  expect(lines).toEqual(RELEASED.steps[name]);
+  expect(listStepLines(recovery)).toEqual(RELEASED_STEPS[name]);
 });
 
 /** Writes the world's plan with these changes, and reads it as a run does. */
