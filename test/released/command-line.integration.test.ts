@@ -49,7 +49,10 @@ describe('what the releases stored', () => {
         ? value.map((caveat: object) => ({ ...caveat, text: expect.any(String) }))
         : value;
     const recorded = readFileSync(join(RELEASED, release, 'verify.json'), 'utf8');
-    expect(result.json()).toMatchObject(JSON.parse(recorded, anyText));
+    const expected = JSON.parse(recorded, anyText);
+    // The vault is unpacked in another folder.
+    if ('vault' in expected) expected.vault = expect.stringMatching(/^file:.*\/vault$/);
+    expect(result.json()).toMatchObject(expected);
   });
 
   test.each(RELEASES)('an earlier release’s vault (%s) raises no "never verified" alarm', async (release) => {
@@ -78,6 +81,8 @@ describe('what the releases stored', () => {
   });
 
   test('the ranges that the ninth release noted still form the history', async () => {
+    // Only a backup that was read in the last week allows pruning.
+    const now = () => new Date('2027-01-05T10:40:00Z');
     const args = ['history', '--node', 'validator-1', '--json', ...VAULT];
     const before = { boundary: null, ranges: [{ after: '0', to: '61' }], gaps: [] };
     const after = { boundary: 'recovery', ranges: [{ after: '0', to: '83' }], gaps: [] };
@@ -112,6 +117,7 @@ describe('what the releases stored', () => {
     ['twelfth', 'reports/report-20270104T023640Z-83718f04.html'],
     ['thirteenth', 'reports/report-20270104T151720Z-32decb74.html'],
     ['fourteenth', 'reports/report-20270105T093349Z-ae36b670.html'],
+    ['fifteenth', 'reports/report-20270108T184334Z-d66dc60c.html'],
   ])('a signed compliance report from an earlier release (%s) still verifies', async (release, report) => {
     const args = ['verify', '--report', report, '--public-key', 'public-key.pem'];
     expect((await runCli(args, { cwd: join(folder, release), now })).exit).toBe(0);
@@ -163,6 +169,8 @@ describe('what the releases stored', () => {
     ['thirteenth/planned/restore.json', StoredRestorePlan],
     ['fourteenth/restore.json', StoredRestorePlan],
     ['fourteenth/planned/restore.json', StoredRestorePlan],
+    ['fifteenth/restore.json', StoredRestorePlan],
+    ['fifteenth/planned/restore.json', StoredRestorePlan],
   ])('the restore plan %s of an earlier release is still read with all its fields', (file, schema) => {
     const plan = JSON.parse(readFileSync(join(folder, file), 'utf8')) as Record<string, unknown>;
     expect(schema.parse(plan)).toMatchObject(plan);
@@ -177,6 +185,7 @@ describe('what the releases stored', () => {
     ['twelfth/paired', 'APPROVED', ['net']],
     ['thirteenth/planned', 'APPROVED', ['bank']],
     ['fourteenth/planned', 'APPROVED', ['bank']],
+    ['fifteenth/planned', 'APPROVED', ['bank']],
   ])(
     'a new machine gets the config that an earlier release stored, and judges its plan (%s: %s)',
     async (site, code, nodes) => {

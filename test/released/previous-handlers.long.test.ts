@@ -110,10 +110,10 @@ const buildConfig = (rpc: string) => ({
   });
   afterAll(() => stops.disposeAsync());
 
-  test.each<[code: string, stacks: string, addedSteps: string[]]>([
-    ['previous', 'current', ['explain-alarm']],
-    ['current', 'previous', []],
-  ])('the %s code backs up, copies, delivers and expires in the %s stacks', async (code, stacks, addedSteps) => {
+  test.each([
+    ['previous', 'current'],
+    ['current', 'previous'],
+  ])('the %s code backs up, copies, delivers and expires in the %s stacks', async (code, stacks) => {
     const ofCode = apps[code] as App;
     const ofStacks = apps[stacks] as App;
     const bundles = new Map(listFunctions(ofCode, listResources(ofCode)).map((each) => [each.path, findBundle(each)]));
@@ -171,7 +171,7 @@ const buildConfig = (rpc: string) => ({
       onlyStarted: [...new Set(idle.map(({ step }) => step.name))].filter((name) => !ran.has(name)).sort(),
       deleted: [...new Set(deletions.map(({ params }) => params['DBSnapshotIdentifier']))],
     }).toEqual({
-      onlyStarted: ['drill-open', 'fail-run', 'probe', 'recovery', ...addedSteps].sort(),
+      onlyStarted: ['drill-open', 'explain-alarm', 'fail-run', 'probe', 'recovery'],
       deleted: [firstSnapshot],
     });
   });

@@ -75,6 +75,7 @@ describe('a restore test passes on what a release stored', () => {
       ['twelfth', 'paired'],
       ['thirteenth', 'planned'],
       ['fourteenth', 'planned'],
+      ['fifteenth', 'planned'],
     ])('of the %s, with the steps of its stored config', async (release, site) => {
       unpackRelease(release, folder);
       expect(await runTest(join(folder, site))).toMatchObject({

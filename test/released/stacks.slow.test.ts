@@ -87,7 +87,5 @@ test('`ledgerhold/cdk` has every export, member and prop of the last release', (
   const present = new Set(listCdkItems(ROOT));
   const released = readReleasedItems('cdk');
   expect(released).toEqual(expect.arrayContaining(['cdk Ledgerhold.grantRestore', 'cdk LedgerholdProps.nodes']));
-  // The changelog has the upgrade step for these.
-  const removed = ['cdk GroupProps.copiedElsewhere', 'cdk LedgerBackupProps.copiedElsewhere'];
-  expect(released.filter((item) => !present.has(item))).toEqual(removed);
+  expect(released.filter((item) => !present.has(item))).toEqual([]);
 });

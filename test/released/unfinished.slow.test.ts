@@ -73,6 +73,7 @@ const OPEN_RECOVERIES = [
   { release: 'twelfth', startedAt: '2027-01-04T04:03:01.689Z' },
   { release: 'thirteenth', startedAt: '2027-01-04T16:59:24.389Z' },
   { release: 'fourteenth', startedAt: '2027-01-05T10:31:06.431Z' },
+  { release: 'fifteenth', startedAt: '2027-01-08T19:31:57.176Z' },
 ];
 
 const CONTINUED = OPEN_RECOVERIES.filter(({ release }) => release === LAST_RELEASE.name);
@@ -105,7 +106,7 @@ describeWithPostgres('a recovery that a release left open', () => {
 
 describeWithPostgres('a plan that the last release saved', () => {
   test('recovers the node from a dump with two jobs', async () => {
-    const recording = { release: LAST_RELEASE.name, site: 'planned', startedAt: '2027-01-05T10:31:04.819Z' };
+    const recording = { release: LAST_RELEASE.name, site: 'planned', startedAt: '2027-01-08T19:31:53.038Z' };
     await using stack = new AsyncDisposableStack();
     const { run, readCalls, query } = await startSite(stack, recording);
 

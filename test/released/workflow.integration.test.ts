@@ -2,7 +2,6 @@ import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os';
 import { join, relative } from 'node:path';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
-import { CONFIRMED_AS_CONVERTED } from '../../src/core/restore/notes/databases.ts';
 import { startFaultyS3 } from '../fakes/aws/faulty-s3.ts';
 import type { S3Memory } from '../fakes/aws/s3-memory.ts';
 import { type FakeService, startFakeEcs } from '../fakes/ecs.ts';
@@ -154,7 +153,6 @@ test.each(POINTS)(
     expect(listOutcomes(after)).toEqual(listOutcomes(released.record));
 
     // A note whose key has changed is not read, and stays in the record beside the new one.
-    const keys = Object.keys(after.notes).filter((key) => key !== CONFIRMED_AS_CONVERTED.toKey());
-    expect(keys).toEqual(Object.keys(released.record.notes));
+    expect(Object.keys(after.notes)).toEqual(Object.keys(released.record.notes));
   },
 );

@@ -18,13 +18,14 @@ export const RELEASES = [
   'twelfth',
   'thirteenth',
   'fourteenth',
+  'fifteenth',
 ];
 
 /** Only this release's interface, saved plans and open recoveries are promised to work. */
-export const LAST_RELEASE = { name: 'fourteenth', commit: '2365c13fa' } as const;
+export const LAST_RELEASE = { name: 'fifteenth', commit: '53de74694' } as const;
 
 /** The clock for commands on what the releases stored: just after the last of it. Move it when you record a release. */
-export const getTimeAfterReleases = (): Date => new Date('2027-01-05T10:40:00Z');
+export const getTimeAfterReleases = (): Date => new Date('2027-01-08T19:40:00Z');
 
 export function unpackRelease(release: string, folder: string, archive = 'vault'): void {
   mkdirSync(folder, { recursive: true });
