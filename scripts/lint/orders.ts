@@ -58,7 +58,6 @@ export const ORDERS: Readonly<Record<string, readonly string[]>> = {
     'schema',
     'contracts',
     'shared',
-    'canton',
     OTHER_FOLDERS,
     'readers',
     'lists',

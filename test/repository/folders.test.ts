@@ -9,7 +9,7 @@ const ROOT = resolve(import.meta.dirname, '../..');
 const MAX_TOP_LEVEL_FILES = 12;
 
 const listEntries = (folder: string): string[] =>
-  readdirSync(join(ROOT, folder)).filter((name) => !name.startsWith('.'));
+  readdirSync(join(ROOT, folder)).filter((name) => !name.startsWith('.') && name !== 'README.md');
 
 test('every layer has an order', () => {
   const layers = [...listEntries('src').map((name) => `src/${name}`), 'lambdas', 'lib'];

@@ -59,7 +59,7 @@ const LAYERS: readonly (readonly [file: string, allowed: readonly string[], forb
   ['src/io/process/x.ts', ['src/io/async/a.ts'], ['src/io/postgres/a.ts']],
   ['src/vault/logs/x.ts', ['src/vault/layout/a.ts'], ['src/vault/chain/a.ts']],
   ['src/vault/unlisted.ts', [], ['src/vault/layout/a.ts']],
-  ['src/protocols/other/x.ts', ['src/protocols/canton/a.ts'], ['src/protocols/toy/a.ts', 'src/protocols/registry.ts']],
+  ['src/protocols/other/x.ts', ['src/protocols/shared/a.ts'], ['src/protocols/toy/a.ts', 'src/protocols/registry.ts']],
   ['src/features/shared/errors/x.ts', ['src/features/shared/json.ts'], ['src/features/shared/inventory/a.ts']],
   ['lambdas/shared/x.ts', ['lambdas/serve.ts'], ['lambdas/step/contract.ts']],
   ['lib/storage/x.ts', ['lib/permissions/a.ts'], ['lib/copies/a.ts']],

@@ -39,8 +39,8 @@ test('the nightly workflow runs every part', () => {
   expect(Array.from(runs, ([, part]) => part)).toEqual(NAMES);
 });
 
-describe('the table in CONTRIBUTING.md', () => {
-  const [, table = ''] = /^\| Part \|.*?\n(.*?)\n\n/ms.exec(readText('CONTRIBUTING.md')) ?? [];
+describe('the table in test/README.md', () => {
+  const [, table = ''] = /^\| Part \|.*?\n(.*?)\n\n/ms.exec(readText('test/README.md')) ?? [];
   const patterns = Array.from(table.matchAll(/(?<!^\| )`([\w{},/-]+)`/gm), ([, pattern = '']) => pattern);
 
   test('describes every part', () => {

@@ -2,7 +2,7 @@ import { globSync } from 'node:fs';
 
 /**
  * The parts of `npm run test:long`, each with the beginnings of its files' paths. If several match a file, the longest
- * decides. A part should take at most about 15 minutes on two cores. CONTRIBUTING.md and the CI workflow name each one.
+ * decides. A part should take at most about 15 minutes on two cores. test/README.md and the CI workflow name each one.
  */
 export const PARTS: Readonly<Record<string, readonly string[]>> = {
   backups: ['test/acceptance/', 'test/cli/', 'test/core/', 'test/features/', 'test/io/'],
@@ -28,7 +28,6 @@ export const PARTS: Readonly<Record<string, readonly string[]>> = {
     'test/acceptance/topologies',
     'test/cli/ledgers/canton/',
     'test/docs/canton',
-    'test/ledgers/canton/',
     'test/protocols/_template/',
     'test/protocols/canton/',
     'test/stories/canton/',

@@ -4,7 +4,7 @@ import { templateOnAws } from './on-aws.ts';
 import { TemplateNode } from './schema.ts';
 import { template } from './template.ts';
 
-/** `src/protocols/ledgers.ts` lists this object. `src/protocols/contracts/ledger.ts` describes everything that a ledger can add. */
+/** `npm run generate` adds this object to the table. `src/protocols/contracts/ledger.ts` describes everything that a ledger can add. */
 export const templateLedger: SetLedger<TemplateNode> = {
   name: 'template',
   keeps: 'sets',

@@ -6,8 +6,8 @@ import { KEYS_CONTENT, parseKeyOwnerReading } from './keys.ts';
 import { templateOrdering } from './ordering.ts';
 
 /**
- * An example ledger to copy: a node with keys, and an indexer that reads from it. Copy the folder, change the data, add
- * a line to `src/protocols/ledgers.ts`, and test it with `test/conformance`.
+ * An example ledger to copy: a node with keys, and an indexer that reads from it. `src/ledgers/_template` is its
+ * second home, and has the steps in its README. Test it with `test/conformance`.
  */
 export const template: Protocol = {
   ...templateOrdering,
