@@ -7,15 +7,14 @@ import { generateSigningKeyFile } from '#local/keys/key-file-signer.ts';
 import { openStore } from '#stores/s3/open.ts';
 import { copyMissingVaultObjects } from '#vault/copies/copy-vault.ts';
 import { type ColdS3, startColdS3 } from '../fakes/aws/cold-s3.ts';
+import { startLedgerApi } from '../fakes/canton/ledger-api.ts';
 import { startFakeEthereumNode } from '../fakes/chain/ethereum-node.ts';
-import { makeNetwork } from '../fakes/multichain/network.ts';
 import { buildToyChain } from '../support/chain/toy-chain.ts';
 import { buildBranch } from '../support/chain/toy-network.ts';
 import { runCli } from '../support/cli/cli.ts';
 import { runJson } from '../support/cli/fixture.ts';
-import { password, startNodeWithAllKeys } from '../support/multichain/multichain.ts';
 
-// Two backups of a MultiChain node and one of a chain, in two buckets that also demand the encryption header.
+// Two backups of a participant’s users and one of a chain, in two buckets that also demand the encryption header.
 
 const stops: AsyncDisposable[] = [];
 let s3: ColdS3;
@@ -37,7 +36,7 @@ const copy = () => copyMissingVaultObjects(open('first'), open('second'), { rech
 
 function getOptions() {
   const now = new Date(Date.UTC(2026, 10, 1, 0, minutes++));
-  return { cwd, env: { RPC_PASSWORD: password, KEY: 'test', XDG_STATE_HOME: join(cwd, 'state') }, now: () => now };
+  return { cwd, env: { KEY: 'test', XDG_STATE_HOME: join(cwd, 'state') }, now: () => now };
 }
 const run = (command: string) => runJson(command.split(' '), getOptions());
 
@@ -45,9 +44,9 @@ beforeAll(async () => {
   s3 = await startColdS3();
   s3.memory.allows = ({ operation, headers }) => operation !== 'PutObject' || 'x-amz-server-side-encryption' in headers;
   cwd = await mkdtemp(join(tmpdir(), 'ledgerhold-cold-'));
-  const master = await startNodeWithAllKeys(makeNetwork(5));
+  const users = await startLedgerApi();
   const chain = await startFakeEthereumNode({ blocks: (await buildToyChain(buildBranch(24, 1))).blocks });
-  stops.push(master, chain);
+  stops.push(users, chain);
 
   const { identity, recipient } = await generateAgeIdentity();
   await generateSigningKeyFile(join(cwd, 'signing-key.pem'));
@@ -60,12 +59,12 @@ secondVault: { s3: ${JSON.stringify(getSettings('second'))} }
 encryption: { recipients: [${recipient}] }
 signing: { keyFile: ./signing-key.pem }
 nodes:
-  - { name: master, protocol: multichain, blockchain: chain-1, acceptLoss: [chain], rpc: '${master.origin}', auth: { password: { env: RPC_PASSWORD } } }
+  - { name: users, protocol: canton-users, ledgerApi: '${users.origin}' }
   - { name: chain, protocol: ethereum, client: geth, enabled: true, blocksPerFile: 8, monitor: { rpc: '${chain.url}' }, validators: [{ name: a, rpc: '${chain.url}' }] }
 `,
   );
 
-  for (const node of ['master', 'master', 'chain'])
+  for (const node of ['users', 'users', 'chain'])
     expect(await run(`backup --node ${node}`)).toMatchObject({ status: 0 });
   await copy();
   original = new Map(s3.memory.objects);
@@ -87,7 +86,7 @@ afterAll(async () => {
 function removeObjects(pattern: RegExp): void {
   for (const key of s3.memory.objects.keys()) if (pattern.test(key)) s3.memory.objects.delete(key);
 }
-const countWallets = (prefix: string): number =>
+const countBackups = (prefix: string): number =>
   [...s3.memory.objects.keys()].filter((key) => key.startsWith(prefix) && key.endsWith('.age')).length;
 
 /** The files of the first backup, and the chain's first two. */
@@ -114,7 +113,7 @@ test.each(['GLACIER', 'INTELLIGENT_TIERING'] as const)(
     const [name] = s3.archive(/^first.*T00:01:00Z.*\.age$/, tier);
 
     for (const command of ['restore run --dry-run', 'restore run --accept unproven --dry-run', 'restore test']) {
-      const { json } = await run(`${command} --set master/2 --identity identity.txt`);
+      const { json } = await run(`${command} --set users/2 --identity identity.txt`);
       expect(json.error).toMatchObject({ remedy: expect.stringContaining(`--key ${name}\``) });
     }
     expect([...s3.memory.objects.keys()].filter((key) => /\/(restores|drills)\//.test(key))).toEqual([]);
@@ -124,13 +123,13 @@ test.each(['GLACIER', 'INTELLIGENT_TIERING'] as const)(
 test('a plan that skips a newer cold backup says how to thaw it', async () => {
   const [name] = s3.archive(/^first.*T00:01:00Z.*\.age$/);
 
-  const { exit, stderr } = await runCli(['restore', 'plan', '--node', 'master'], getOptions());
+  const { exit, stderr } = await runCli(['restore', 'plan', '--node', 'users'], getOptions());
   expect(exit).toBe(0);
-  expect(stderr).toMatch(new RegExp(`a newer backup than master/1 is skipped.*--key ${name}`));
+  expect(stderr).toMatch(new RegExp(`a newer backup than users/1 is skipped.*--key ${name}`));
 });
 
 test('cold documents in both vaults are neither damage nor a reason to stop', async () => {
-  s3.archive(/format\.json|\.pem$|master\/manifests\/00000001|T00:00:00Z|records.*block-0-/);
+  s3.archive(/format\.json|\.pem$|users\/manifests\/00000001|T00:00:00Z|records.*block-0-/);
 
   expect(await run('list')).toMatchObject({ status: 0, json: { sets: [{ isCold: true }, { state: 'kept' }] } });
   expect(await run('verify --all')).toMatchObject({
@@ -138,18 +137,18 @@ test('cold documents in both vaults are neither damage nor a reason to stop', as
     json: { sets: [{ status: 'unknown' }, { status: 'proven' }] },
   });
   expect((await run('status')).json.error).toBeUndefined();
-  expect((await run('restore plan --set master/1')).json.error?.remedy).toContain('small documents');
+  expect((await run('restore plan --set users/1')).json.error?.remedy).toContain('small documents');
 
-  expect(await run('backup --node master')).toMatchObject({ status: 0 });
+  expect(await run('backup --node users')).toMatchObject({ status: 0 });
   await copy();
-  expect(countWallets('second')).toBe(3);
+  expect(countBackups('second')).toBe(3);
 });
 
 test('a new second vault gets the warm backups at once, and the cold ones after their thaw', async () => {
   removeObjects(/^second/);
   s3.archive(OLD_FILES);
   await expect(copy()).rejects.toMatchObject({ name: 'ColdObject' });
-  expect(countWallets('second')).toBe(1);
+  expect(countBackups('second')).toBe(1);
 
   s3.tiers.clear();
   await copy();
@@ -160,13 +159,13 @@ test('catch-up takes the warm backups at once, and the cold ones after their tha
   removeObjects(/^first/);
   const [name] = s3.archive(/^second.*T00:00:00Z.*\.age$/);
   const { json, stdout } = await run('catch-up');
-  expect(json).toMatchObject({ leftOut: [{ backup: 'master/1', reason: 'cold' }] });
+  expect(json).toMatchObject({ leftOut: [{ backup: 'users/1', reason: 'cold' }] });
   expect(stdout).toContain(`--key ${name}`);
-  expect(countWallets('first')).toBe(1);
+  expect(countBackups('first')).toBe(1);
 
   s3.tiers.clear();
   expect(await run('catch-up')).toMatchObject({ status: 0 });
-  expect(countWallets('first')).toBe(2);
+  expect(countBackups('first')).toBe(2);
 });
 
 test('a delivery names all the cold files that a member needs, and does not blame the member', async () => {
@@ -184,20 +183,20 @@ test('`prune --damaged` repairs a backup beside a cold one', async () => {
   s3.archive(OLD_FILES);
   removeObjects(/^first.*T00:01:00Z.*\.age$/);
 
-  expect(await run('prune --damaged --node master')).toMatchObject({ status: 0 });
-  expect(countWallets('first')).toBe(2);
+  expect(await run('prune --damaged --node users')).toMatchObject({ status: 0 });
+  expect(countBackups('first')).toBe(2);
 });
 
 test.each([
   ['its copy', /^second.*T00:00:00Z.*\.age$/],
-  ['the rest of it', /^first.*master\/runs.*T00:00:00Z/],
+  ['the rest of it', /^first.*users\/runs.*T00:00:00Z/],
 ])('`prune --damaged` keeps a damaged backup if %s is cold, and prints the thaw', async (_, pattern) => {
   removeObjects(/^first.*T00:00:00Z.*\.age$/);
   const cold = s3.archive(pattern);
 
-  const { exit, stderr } = await runCli(['prune', '--damaged', '--node', 'master'], getOptions());
+  const { exit, stderr } = await runCli(['prune', '--damaged', '--node', 'users'], getOptions());
   expect(exit).toBe(1);
-  expect(stderr).toContain('master/1 is neither repaired nor given up');
+  expect(stderr).toContain('users/1 is neither repaired nor given up');
   for (const name of cold) expect(stderr).toContain(name);
   expect([...s3.memory.objects.keys()].filter((key) => key.includes('/tombstones/'))).toEqual([]);
 });
@@ -216,7 +215,7 @@ test('plan and doctor name the retrieval fees of each vault that has any', async
 
   const fee = { classes: ['GLACIER_IR'], everyDays: 28 };
   expect((await run('plan')).json['retrievalFees']).toMatchObject([
-    { ...fee, node: 'master', vault: 'second' },
+    { ...fee, node: 'users', vault: 'second' },
     { ...fee, node: 'chain', vault: 'first' },
   ]);
   for (const command of ['plan', 'doctor'])

@@ -2,16 +2,8 @@ import { readFileSync } from 'node:fs';
 import { beforeAll } from '@jest/globals';
 import { toPublicGenesis } from '#core/chain/public-genesis.ts';
 import { defineError } from '#core/errors.ts';
-import { toInstant } from '#core/names.ts';
 import { tryParseJson } from '#core/parsing/json.ts';
 import { parseGenesis } from '#features/verify/genesis.ts';
-import { decodeConsecutiveBatches, encodeBatch } from '#ledgers/lightning/replication/log/batch.ts';
-import { decodeRecord, encodeRecord } from '#ledgers/lightning/replication/log/record.ts';
-import { createMessageSplitter } from '#ledgers/lightning/replication/plugin/messages.ts';
-import { parsePackedRequest } from '#ledgers/lightning/replication/plugin/parse-request.ts';
-import { packStatements, unpackStatements } from '#ledgers/lightning/replication/statements.ts';
-import { createSignedEntry, decodeSignedEntry } from '#ledgers/lightning/replication/vault/entry.ts';
-import { encodeFrame, FrameDecoder } from '#ledgers/lightning/replication/wire.ts';
 import { unwrapVersionedMessage, wrapVersionedMessage } from '#protocols/canton/protobuf.ts';
 import { Outline } from '#protocols/canton/splice/disaster/outline.ts';
 import { createJsonToRlpBlockRebuilder } from '#protocols/ethereum/blocks/json-block.ts';
@@ -22,16 +14,10 @@ import { readFileParts } from '#protocols/ethereum/files/parts.ts';
 import { createPrivateTransactionScanner } from '#protocols/ethereum/restore/private-state.ts';
 import { createSealReaderFactory, type SealReader } from '#protocols/ethereum/seals/seal-reader.ts';
 import { feedVerifier } from '#protocols/ethereum/verify-file.ts';
-import { parseMultisigScript } from '#protocols/multichain/multisig.ts';
-import { createTarReader } from '#protocols/multichain/state/tar.ts';
-import { extractOwnedPublicKeys } from '#protocols/multichain/state/wallet-dat.ts';
-import { WALLET_FILE_CONTENT, WALLET_FILE_READINGS } from '#protocols/multichain/wallet-file-formats.ts';
-import { buildWalletDat } from '../fakes/multichain/wallet-dat.ts';
 import { splitIntoChunks } from '../support/bytes.ts';
 import { writeTar } from '../support/chain/tar.ts';
 import { testTextWithDamage, testWithDamage } from '../support/damage.ts';
 import { readFixture } from '../support/fixtures.ts';
-import { generateKeys } from '../support/sets/toy-sets.ts';
 
 const readPlainFixture = (name: string): Buffer => readFileSync(new URL(`../fixtures/${name}`, import.meta.url));
 const GENESIS = readPlainFixture('besu/qbft/genesis.json').toString();
@@ -90,76 +76,6 @@ testWithDamage(
   },
   (bytes) => createJsonToRlpBlockRebuilder(keccak)(tryParseJson(bytes), []),
 );
-
-/** A request over 32 KiB is read in slices, which may end within an escape or a character. */
-for (const [size, times] of Object.entries({ small: 1, large: 4000 })) {
-  const params = { data_version: 7, writes: ['BEGIN', 'ü "\\{]\u0001'.repeat(times), 'COMMIT'] };
-  const request = `{"id":1,"method":"init"}\n\n${JSON.stringify({ id: 'cln:2', method: 'db_write', params })}\n\n`;
-  testWithDamage(
-    `${size} requests of lightningd`,
-    () => request,
-    async (bytes) => {
-      const split = createMessageSplitter();
-      const chunks = await Array.fromAsync(splitIntoChunks(bytes, 50 * times), (chunk) => Buffer.from(chunk));
-      return chunks.flatMap(split).map(parsePackedRequest)[1];
-    },
-  );
-}
-
-const STATEMENTS = packStatements(['PRAGMA foreign_keys = ON', "UPDATE vars SET val = 'ü'"]);
-
-testWithDamage(
-  'the statements of a Lightning write',
-  () => STATEMENTS,
-  (bytes) => [...unpackStatements(bytes)],
-);
-testWithDamage('a record of a Lightning log', () => encodeRecord(1, 7, STATEMENTS).bytes, decodeRecord);
-testWithDamage(
-  'a Lightning journal',
-  () =>
-    Buffer.concat(
-      [0, 1].flatMap((number) =>
-        encodeBatch({ epoch: 1, number, entries: [{ file: 'log', position: 9, bytes: STATEMENTS }] }),
-      ),
-    ),
-  decodeConsecutiveBatches,
-);
-testWithDamage(
-  'frames for a Lightning replica',
-  () => Buffer.concat([encodeFrame(3), encodeFrame(2, STATEMENTS)]),
-  (bytes) => [...new FrameDecoder(() => 4096).decode(bytes)],
-);
-testWithDamage(
-  'a Lightning entry in the vault',
-  async () => {
-    const place = { n: 1, previous: null, base: 1, version: 7, replica: { log: 1, position: 0 } };
-    const fields = { ...place, node: 'bank', at: toInstant(new Date(0)), kind: 'writes' } as const;
-    return (await createSignedEntry(fields, STATEMENTS, generateKeys().signer)).bytes;
-  },
-  (bytes) => decodeSignedEntry('entry', bytes),
-);
-
-testWithDamage(
-  'a MultiChain wallet',
-  () => buildWalletDat([]),
-  (bytes) => WALLET_FILE_READINGS[WALLET_FILE_CONTENT]?.(bytes) && extractOwnedPublicKeys(bytes),
-);
-testWithDamage(
-  'a MultiChain data folder',
-  () =>
-    writeTar([
-      { name: 'blocks/', type: '5' },
-      { name: 'params.dat', bytes: Buffer.from('a = 1') },
-    ]),
-  (bytes) => {
-    const paths: string[] = [];
-    const reader = createTarReader(({ path }) => paths.push(path));
-    reader.push(bytes);
-    reader.end();
-    return paths;
-  },
-);
-testTextWithDamage('a multisig script', `5121${'02'.repeat(33)}21${'03'.repeat(33)}52ae`, parseMultisigScript);
 
 testWithDamage('a message of Canton', () => wrapVersionedMessage(Buffer.alloc(200, 1)), unwrapVersionedMessage);
 

@@ -1,33 +1,10 @@
 import { expect, test } from '@jest/globals';
-import { toAssessment } from '#core/checks/assessment.ts';
 import { groupSymptoms, listProblems, type Symptom } from '#core/checks/problems.ts';
-import { toErrorFinding, toUnreadFinding } from '#core/checks/results.ts';
-import type { LedgerholdError } from '#core/errors.ts';
 import { VaultUnavailable } from '#core/vault.ts';
-import { type Expectation, markFailedReads } from '#features/checks/failed-reads.ts';
 import { CheckTimedOut } from '#io/async/time-limit.ts';
 import { HostUnreachable } from '#io/http/http-errors.ts';
 import { DatabaseUnavailable, LoginRefused, NoSuchDatabase } from '#io/postgres/errors.ts';
-import { LightningSilent } from '#protocols/lightning/errors.ts';
-
-const now = new Date('2026-11-01T00:00:00Z');
-
-/** One check throws the error, and another shows it. */
-function assess(error: LedgerholdError, { reachable = [], isPatient = true }: Partial<Expectation> = {}) {
-  const results = [toErrorFinding(error), toUnreadFinding('a fact', error)].map((finding, n) => ({
-    check: { id: `check-${n}`, title: `check ${n}`, needs: 'node' as const },
-    subject: 'bank',
-    checkedAt: now,
-    findings: [finding],
-  }));
-  const recovery = [{ node: 'bank', restorable: 'yes' as const }];
-  return toAssessment({
-    now,
-    results: markFailedReads(results, { nodes: ['bank'], reachable, isPatient }),
-    skipped: [],
-    recovery,
-  });
-}
+import { assessError } from '../../support/checks/assess-error.ts';
 
 test.each([
   ['a full server', new DatabaseUnavailable('sorry, too many clients already', 'Wait.'), 'unknown'],
@@ -37,7 +14,7 @@ test.each([
   ['a stopped server', new DatabaseUnavailable('connect ECONNREFUSED 127.0.0.1:1', 'Start it.'), 'warn'],
   ['a server out of reach', new CheckTimedOut(20), 'warn'],
 ])('%s is one problem without an alarm', (_, error, state) => {
-  const assessment = assess(error);
+  const assessment = assessError(error);
 
   expect(assessment).toMatchObject({ state, needsAttention: state === 'unknown', findings: [] });
   expect(listProblems(assessment)).toMatchObject([{ main: { state }, preventedChecks: ['check 0', 'check 1'] }]);
@@ -47,12 +24,11 @@ test.each([
   ['a stopped database', new DatabaseUnavailable('connect ECONNREFUSED 127.0.0.1:1', 'Start it.'), 'unknown'],
   ['a lost database', new NoSuchDatabase('database "bank" does not exist', 'Restore it.'), 'unknown'],
   ['a stopped node', new HostUnreachable('bank', 'ECONNREFUSED'), 'unknown'],
-  ['a stopped lightningd', new LightningSilent('lightning-rpc', 'ENOENT'), 'unknown'],
   ['a time limit', new CheckTimedOut(20), 'warn'],
 ])('%s passes only if the node is backed up elsewhere, and pages nobody', (_, error, atAGlance) => {
-  expect(assess(error, { reachable: ['bank'] })).toMatchObject({ state: 'unknown', findings: [] });
-  expect(assess(error, { reachable: ['bank'], isPatient: false }).state).toBe(atAGlance);
-  expect(assess(error).state).toBe('warn');
+  expect(assessError(error, { reachable: ['bank'] })).toMatchObject({ state: 'unknown', findings: [] });
+  expect(assessError(error, { reachable: ['bank'], isPatient: false }).state).toBe(atAGlance);
+  expect(assessError(error).state).toBe('warn');
 });
 
 test('a warning that explains a failed read gives the problem its remedy, and the failed read its state', () => {

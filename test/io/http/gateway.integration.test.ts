@@ -11,7 +11,6 @@ import { createLedgerApi } from '#protocols/canton/canton-users/ledger-api.ts';
 import { fetchIdentities } from '#protocols/canton/splice/identities.ts';
 import { fetchScanFacts } from '#protocols/canton/splice/scan.ts';
 import { fetchSvIdentities } from '#protocols/canton/splice-sv/identities.ts';
-import { createWalletRpc, type MultiChainRpcNode } from '#protocols/multichain/rpc.ts';
 import { captureRejection } from '../../support/errors.ts';
 import { GATEWAY_CAUSES, sendNginxPage, toGatewayMessage } from '../../support/gateway-pages.ts';
 import { serve } from '../../support/loopback.ts';
@@ -19,11 +18,6 @@ import { serve } from '../../support/loopback.ts';
 const signal = AbortSignal.any([]);
 const ports = { ...createHttpCalls(signal), secret: async () => 'a password', now: () => new Date() };
 const unsafe = { unsafe: { user: 'ledger-api-user', audience: 'validator' } };
-
-async function callMultiChain(rpc: string): Promise<unknown> {
-  const node = { name: 'node-1', blockchain: 'chain', rpc, auth: { user: 'user', password: { env: 'PASSWORD' } } };
-  return (await createWalletRpc(node as MultiChainRpcNode, ports)).call('getblockcount', [], z.int());
-}
 
 function fetchToken(tokenUrl: string): Promise<string> {
   const auth = { tokenUrl, clientId: 'backup', clientSecret: ports.secret };
@@ -35,7 +29,6 @@ describe.each<[string, (url: string) => Promise<unknown>]>([
     'JSON-RPC',
     (url) => createJsonRpcClient({ name: 'node-1', url, http: ports.http([url]) })([{ method: 'm', params: [] }]),
   ],
-  ['MultiChain', callMultiChain],
   ['the Ledger API', (ledgerApi) => createLedgerApi({ ledgerApi }, ports).get('/v2/users', z.object({}))],
   ['a validator', (url) => fetchIdentities({ url, auth: unsafe }, { ...ports, http: ports.http([url]) })],
   ['a super validator', (url) => fetchSvIdentities({ url, auth: unsafe }, ports)],
@@ -71,19 +64,6 @@ test('a token server that says to slow down is asked again', async () => {
   });
 
   expect(await fetchToken(server.origin)).toBe('granted');
-});
-
-test.each<[number, Record<string, string>, string, RegExp]>([
-  [403, {}, '', /not checked the password.*rpcallowip/],
-  [401, { 'www-authenticate': 'Basic realm="jsonrpc"' }, '<HTML><H1>401</H1></HTML>', /^Check .*password/],
-])('MultiChain’s own HTTP %i has its own remedy, also behind a proxy', async (status, headers, body, remedy) => {
-  const sent = { ...headers, server: 'nginx', 'content-type': 'text/html' };
-  await using node = await serve((_, response) => response.writeHead(status, sent).end(body));
-
-  await expect(callMultiChain(node.origin)).rejects.toMatchObject({
-    name: 'RpcRefused',
-    remedy: expect.stringMatching(remedy),
-  });
 });
 
 test.each<[number, string, boolean]>([

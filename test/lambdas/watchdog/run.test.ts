@@ -13,7 +13,6 @@ import { VaultUnavailable } from '#core/vault.ts';
 import { sha256 } from '#io/crypto/digest.ts';
 import type { WatchdogPorts } from '#lambdas/watchdog/ports.ts';
 import { run } from '#lambdas/watchdog/run.ts';
-import { OUTSIDE_PARTS } from '#protocols/multichain/multichain.ts';
 import { resolveTrustedKeys } from '#vault/logs/trust.ts';
 import { updateMaintenance } from '#vault/records/maintenance.ts';
 import { addAdoptionMark, readAdoptionMarks } from '#vault/sets/adoptions.ts';
@@ -224,7 +223,7 @@ describe('one watchdog run', () => {
       vault: node.vault,
       clock: node.clock,
       publicKeyPem: () => node.signer.publicKeyPem(),
-      lookupProtocol: () => ({ ...toyProtocol, outside: OUTSIDE_PARTS }),
+      lookupProtocol: () => ({ ...toyProtocol, outside: { chain: { remedy: 'Add a peer.', mayLag: true } } }),
     });
     expect(values.get('FailedChecks')).toBe(count);
   });

@@ -1,3 +1,4 @@
+import { randomUUID } from 'node:crypto';
 import { mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -34,7 +35,6 @@ import { createDecompressor } from '#vault/transfer/compression.ts';
 import { startLedgerApi } from '../../fakes/canton/ledger-api.ts';
 import { startFakeEthereumNode } from '../../fakes/chain/ethereum-node.ts';
 import { startFakeEcs } from '../../fakes/ecs.ts';
-import { makeNetwork } from '../../fakes/multichain/network.ts';
 import type { FakeRds } from '../../fakes/snapshots/rds.ts';
 import { collect } from '../../support/bytes.ts';
 import { createLoopbackCertificate } from '../../support/certificate.ts';
@@ -46,13 +46,14 @@ import { runCli } from '../../support/cli/cli.ts';
 import { useRealTime } from '../../support/clock.ts';
 import { createTestContext } from '../../support/context.ts';
 import { type Deployment, deploy } from '../../support/deployment/deployment.ts';
+import type { KeyedNode } from '../../support/deployment/keyed-node.ts';
 import { listDenials } from '../../support/deployment/policies.ts';
 import { getRoleName } from '../../support/deployment/service-needs.ts';
 import { skipPauses } from '../../support/deployment/skip-pauses.ts';
 import { createInstantRds, leaveDumpResult } from '../../support/deployment/stand-ins.ts';
+import { importFromLedgers } from '../../support/from-ledgers.ts';
 import { serveTls } from '../../support/loopback.ts';
 import { buildApiEvent } from '../../support/members/api-event.ts';
-import { password, startNodeWithAllKeys } from '../../support/multichain/multichain.ts';
 import { buildSvIdentities } from '../../support/sets/sv-identities.ts';
 
 // The Lambda handlers read the system's clock.
@@ -77,6 +78,12 @@ const COPY_AGE_MS = 2.1 * HOUR_MS;
 /** The schedules that need no history. */
 const ONLY_IN_LAST_ROUND = /Drills|Reports|StartMissing|RenewLocks|WatchCopies|probed|recovered/;
 
+const KEYED_NODES = await importFromLedgers<KeyedNode>('node-on-aws.ts');
+const KEYED = KEYED_NODES.map(({ name }) => name);
+/** A backup that `playLosses` leaves alone. */
+const HELD = `${KEYED[0] ?? 'sv'}/2`;
+
+const password = randomUUID();
 const folder = mkdtempSync(join(tmpdir(), 'ledgerhold-policies-'));
 const stops: (() => unknown)[] = [() => rmSync(folder, { recursive: true })];
 let deployment: Deployment;
@@ -90,6 +97,13 @@ let recovery: WorkflowReport[];
 let recoveryDenials: string[];
 let taskOutcomes: Record<string, string>;
 let preparations: object[];
+
+/** Resolves to its entry in the config. */
+async function startKeyedNode({ name, start }: KeyedNode): Promise<string> {
+  const { fake, settings } = await start({ vpc: VPC, password, secret: SECRET });
+  stops.push(() => fake[Symbol.asyncDispose]());
+  return `  - { name: ${name}, ${settings} }`;
+}
 
 async function startNodes() {
   const tls = await createLoopbackCertificate();
@@ -108,7 +122,6 @@ async function startNodes() {
   const genesis = join(folder, 'genesis.json');
   writeFileSync(genesis, '{ "config": {} }');
   const ecs = await startFakeEcs({ services: { participant: { desired: 1, suspended: {} } } });
-  const multichain = await startNodeWithAllKeys(makeNetwork(5));
   const svIdentities = JSON.stringify(buildSvIdentities());
   const sv = await serveTls(tls, (_, response) => void response.end(svIdentities));
   const ledgerApi = await startLedgerApi();
@@ -119,8 +132,8 @@ async function startNodes() {
     oauth.stop,
     validator.stop,
     () => chain[Symbol.asyncDispose](),
-    () => multichain[Symbol.asyncDispose](),
   );
+  const keyed = await Promise.all(KEYED_NODES.map(startKeyedNode));
   const yaml = `
   - name: validator
     protocol: splice
@@ -134,12 +147,7 @@ async function startNodes() {
     vpc: ${VPC}
     fargate: { cpu: 1024, memory: 2048 }
     components: { participant: { postgres: { url: 'postgres://node@127.0.0.1:9/participant' } } }
-  - name: master
-    protocol: multichain
-    blockchain: chain-1
-    rpc: ${multichain.origin}
-    auth: { password: { secretsManager: '${SECRET}' } }
-    vpc: ${VPC}
+${keyed.join('\n')}
   - name: sv
     protocol: splice-sv
     vpc: ${VPC}
@@ -359,7 +367,7 @@ nodes: ${nodes.yaml}`;
   ];
   recoveryDenials = deployment.aws.denials.splice(0);
   preparations = [
-    await runAs('hold', 'hold master/2 --reason audit'),
+    await runAs('hold', `hold ${HELD} --reason audit`),
     await runAs('maintenance', 'nodes maintenance sv --reason upgrade --for 1h'),
     await runAs('maintenance', 'nodes end-maintenance sv'),
   ];
@@ -403,7 +411,7 @@ test('the recovery workflow recovers a node in ECS, and undoes that', () => {
 });
 
 test('the tasks of both accounts test the restores that need no database', () => {
-  for (const node of ['consortium', 'master', 'users'])
+  for (const node of ['consortium', 'users', ...KEYED])
     expect(taskOutcomes).toMatchObject({ [`${node} in eu-central-1`]: 'passed', [`${node} in eu-west-1`]: 'passed' });
 });
 
@@ -464,36 +472,23 @@ test('the deployed monitoring Lambda measures every node, and the age of each ve
     const lines = healthyLog.split('\n').filter((line) => line.includes(`"${gauge}":`));
     return [...new Set(lines.map((line): string => JSON.parse(line).node))].sort();
   };
-  expect(listMeasuredNodes('RunningFor')).toEqual([
-    'consortium',
-    'dumped',
-    'master',
-    'probed',
-    'recovered',
-    'sv',
-    'users',
-    'validator',
-  ]);
+  const proven = ['consortium', 'probed', 'recovered', 'sv', 'users', 'validator', ...KEYED].sort();
+  expect(listMeasuredNodes('RunningFor')).toEqual([...proven, 'dumped'].sort());
   // The backups of "dumped" are unproven, and it was added within its loss limit, so its alarm keeps its state.
-  expect(listMeasuredNodes('RpoAge')).toEqual([
-    'consortium',
-    'master',
-    'probed',
-    'recovered',
-    'sv',
-    'users',
-    'validator',
-  ]);
+  expect(listMeasuredNodes('RpoAge')).toEqual(proven);
   expect(healthyLog).not.toMatch(/"NodesUnreadable":[1-9]/);
 });
 
 test('the off-site copies of node keys can be decrypted with the age private key, without KMS', async () => {
   const sealed = (await Array.fromAsync(second.list('sets/'))).filter(({ key }) => key.endsWith('.gz.sealed'));
-  expect([...new Set(sealed.map(({ key }) => key.split('/')[1]))]).toEqual(['master', 'sv', 'users', 'validator']);
+  expect([...new Set(sealed.map(({ key }) => key.split('/')[1]))]).toEqual(
+    ['sv', 'users', 'validator', ...KEYED].sort(),
+  );
   const gunzip = createDecompressor('gzip', (cause) => new Error('not gzip', { cause }));
   for (const { key } of sealed)
     expect(String(await collect(gunzip(createAgeDecryption(identity)(second.read(key)))))).toMatch(/^\{/);
-  expect((await readManifest(second, 'master', 2))?.value.facts['keys.recipients']).toMatch(/^age1/);
+  for (const node of KEYED)
+    expect((await readManifest(second, node, 2))?.value.facts['keys.recipients']).toMatch(/^age1/);
 });
 
 test('removing a permission from the template makes the IAM simulation deny the request', async () => {
@@ -517,7 +512,7 @@ describe('with the construct’s grants and the stack’s name', () => {
   // 3: the fake's databases have no positions to compare.
   test.each([
     ['read', 'list', 0],
-    ['read', 'verify master/2 --no-record', 0],
+    ['read', `verify ${HELD} --no-record`, 0],
     ['backup', 'backup --node validator', 0],
     ['backup', 'backup --node consortium', 0],
     ['backup', 'restore test --node validator', 3],

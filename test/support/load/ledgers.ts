@@ -1,11 +1,9 @@
 import { randomBytes } from 'node:crypto';
 import { startOAuthServer } from '#cli/demo/network/oauth-server.ts';
 import { addUser, startLedgerApi } from '../../fakes/canton/ledger-api.ts';
-import { makeNetwork } from '../../fakes/multichain/network.ts';
-import { password, startNodeWithAllKeys } from '../multichain/multichain.ts';
 import type { Traffic } from './counting-proxy.ts';
 
-export const SECRETS = { CLIENT_SECRET: randomBytes(16).toString('hex'), PASSWORD: password };
+export const SECRETS = { CLIENT_SECRET: randomBytes(16).toString('hex'), PASSWORD: randomBytes(16).toString('hex') };
 
 export interface Site {
   readonly cwd: string;
@@ -20,7 +18,7 @@ export interface Site {
 /** Starts a node behind the counting proxies, and resolves to its entry in the config. */
 export type StartLedger = (site: Site) => Promise<object>;
 
-function keep<T extends AsyncDisposable>({ onEnd }: Site, resource: T): T {
+export function keep<T extends AsyncDisposable>({ onEnd }: Site, resource: T): T {
   onEnd(() => resource[Symbol.asyncDispose]());
   return resource;
 }
@@ -48,17 +46,5 @@ export const startUsers: StartLedger = async (site) => {
     protocol: 'canton-users',
     ledgerApi: await site.traffic.watch(api.origin, 'http'),
     auth: await startLogin(site),
-  };
-};
-
-export const startMultiChain: StartLedger = async (site) => {
-  const node = keep(site, await startNodeWithAllKeys(makeNetwork(10)));
-  const rpc = await site.traffic.watch(node.origin, 'http');
-  return {
-    protocol: 'multichain',
-    blockchain: 'chain-1',
-    acceptLoss: ['chain'],
-    rpc,
-    auth: { password: { env: 'PASSWORD' } },
   };
 };

@@ -4,13 +4,12 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
 import { createChainProgressCallbacks } from '#features/backup/chain/backup.ts';
+import { startLedgerApi } from '#test/fakes/canton/ledger-api.ts';
 import { type EthereumNode, startFakeEthereumNode } from '#test/fakes/chain/ethereum-node.ts';
-import { makeNetwork } from '#test/fakes/multichain/network.ts';
 import { buildSealedChain, createMembers } from '#test/support/chain/sealed-chain.ts';
 import { buildToyChain } from '#test/support/chain/toy-chain.ts';
 import { buildBranch } from '#test/support/chain/toy-network.ts';
 import { runCli } from '#test/support/cli/cli.ts';
-import { password, startNodeWithAllKeys } from '#test/support/multichain/multichain.ts';
 import '#test/support/no-pauses.ts';
 import { generateKeys } from '#test/support/sets/toy-sets.ts';
 
@@ -254,12 +253,11 @@ describe('the chain of a consortium', () => {
     expect(verified.json()).toMatchObject({ code: 'PROVEN_DEEP', chains: [{ orphaned: 1 }] });
 
     // Beside sets, only the newest run is read. Its blocks do not say who the signers are.
-    await using master = await startNodeWithAllKeys(makeNetwork(1));
+    await using api = await startLedgerApi();
     const config = join(cwd, 'ledgerhold.yaml');
-    await writeFile(join(cwd, 'password'), password);
-    const wallet = `{ name: master, protocol: multichain, blockchain: chain-1, rpc: "${master.origin}", auth: { password: { file: ./password } } }`;
-    await writeFile(config, `${await readFile(config, 'utf8')}  - ${wallet}\n`);
-    expect((await cli('backup', '--node', 'master')).json()).toMatchObject({ code: 'SEALED' });
+    const users = `{ name: users, protocol: canton-users, ledgerApi: "${api.origin}" }`;
+    await writeFile(config, `${await readFile(config, 'utf8')}  - ${users}\n`);
+    expect((await cli('backup', '--node', 'users')).json()).toMatchObject({ code: 'SEALED' });
     expect((await cli('verify')).json()).toMatchObject({
       code: 'PROVEN',
       chains: [{ filesSkipped: 2, findings: [{ level: 'note', code: 'BLOCKS_UNKNOWN' }, {}] }],
