@@ -2,6 +2,10 @@ import { expect, test } from '@jest/globals';
 import { type Change, listAffectedChecks } from '#scripts/affected-checks.ts';
 
 const READING_TEST = 'test/docs/links.test.ts';
+const TYPES = {
+  types: expect.stringMatching(/^tsc -p \. --incremental /),
+  'types of the page': expect.stringMatching(/^tsc -p src\/web\/page --incremental /),
+};
 
 function listCommands(changed: string[], more: Partial<Change> = {}): Record<string, string> {
   const checks = listAffectedChecks({ changed, deleted: [], readingTests: [READING_TEST], slow: false, ...more });
@@ -16,7 +20,7 @@ test('a source file is formatted, linted and compiled, and the tests that import
   expect(listCommands(['src/a.ts'])).toEqual({
     format: expect.stringMatching(/^biome check .* src\/a\.ts$/),
     lint: 'oxlint --type-aware --deny-warnings src/a.ts',
-    types: 'node --run types',
+    ...TYPES,
     tests: expect.stringContaining(`unit smoke integration --randomize --findRelatedTests src/a.ts ${READING_TEST}`),
   });
 });
@@ -40,13 +44,20 @@ test('the config’s generated schema adds only the tests that read files', () =
 
 test('a deleted file is given to no tool, and the compiler finds who imported it', () => {
   expect(listCommands(['src/a.ts'], { deleted: ['src/a.ts'] })).toEqual({
-    types: 'node --run types',
+    ...TYPES,
     tests: expect.not.stringContaining('src/a.ts'),
   });
 });
 
 test('the workflows are built before the tests read them', () => {
-  expect(Object.keys(listCommands(['lib/a.ts']))).toEqual(['format', 'lint', 'types', 'build', 'tests']);
+  expect(Object.keys(listCommands(['lib/a.ts']))).toEqual([
+    'format',
+    'lint',
+    'types',
+    'types of the page',
+    'build',
+    'tests',
+  ]);
 });
 
 test('--slow adds all slow tests for a change of the program, and the related ones for a helper', () => {
@@ -54,5 +65,12 @@ test('--slow adds all slow tests for a change of the program, and the related on
   expect(listCommands(['test/support/a.ts'], { slow: true })).toMatchObject({
     build: 'node --run build',
     'slow tests': expect.stringContaining('slow model --findRelatedTests test/support/a.ts'),
+  });
+});
+
+test('the nearest tests replace the related quick ones, but not the slow ones', () => {
+  expect(listCommands(['test/support/a.ts'], { nearestTests: ['test/a.test.ts'], slow: true })).toMatchObject({
+    tests: expect.stringMatching(/unit smoke integration --randomize --runTestsByPath test\/a\.test\.ts$/),
+    'slow tests': expect.stringContaining('--findRelatedTests test/support/a.ts'),
   });
 });
