@@ -54,7 +54,7 @@ describeWithPostgres(`a node of a chain with private transactions, ${ROUNDS} tim
       role: 'tessera',
       prefix: getAttemptPrefix(CHAIN_NODE, slot, 1),
     };
-    const ports = { vault, encryption: noEncryption, clock: { now: () => new Date() }, env: process.env };
+    const ports = { vault, encryption: noEncryption, clock: { now: () => new Date() }, env: process.env, ledger: {} };
     const database = {
       source: { url: server.url('postgres') },
       protocol: tessera,

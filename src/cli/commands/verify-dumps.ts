@@ -1,5 +1,5 @@
 import { DumpsJson, toDumpsJson } from '#features/verify/dumps-json.ts';
-import { verifyDumpFilesRestorableTogether } from '#features/verify/verify-dumps.ts';
+import { verifyDumpFilesRestorableTogether } from '#ledgers/canton/checks/verify-dumps.ts';
 import { createBaseContext } from '../base-context.ts';
 import type { CliContext, CommandResult } from '../command.ts';
 import { formatDumpsResult } from '../render/sets/dumps.ts';

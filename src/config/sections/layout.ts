@@ -1,4 +1,4 @@
-import type { Layout } from '#protocols/canton/orderer/layout.ts';
+import type { Layout } from '#core/sets/layout.ts';
 import { formatVolumeLocation } from '#protocols/schema/volumes.ts';
 import type { ComponentConfig, SetNode } from '../nodes.ts';
 

@@ -1,7 +1,7 @@
 import type { NetworkName } from '#core/names.ts';
 import type { Mode } from '#core/replication/posture.ts';
 import type { RunRequest } from '#core/sets/run.ts';
-import { listMutedCounterparties } from '#protocols/canton/counterparties.ts';
+import { getSetLedger } from '#protocols/registry.ts';
 import type { SetNode } from '../nodes.ts';
 import { getComponents, isSetNode, toRunComponent } from '../order.ts';
 import type { Config } from '../schema.ts';
@@ -33,6 +33,7 @@ export const getBackupNodes = ({ network, nodes }: Config): BackupNode[] =>
 function toBackupNode(network: NetworkName, node: SetNode): BackupNode {
   const components = getComponents(node, []).map(toRunComponent);
   const masterSecrets = Object.values(node.components).flatMap(({ masterSecret }) => masterSecret ?? []);
+  const mutedCounterparties = getSetLedger(node.protocol).listMutedCounterparties?.(node) ?? [];
   return {
     run: {
       network,
@@ -48,7 +49,7 @@ function toBackupNode(network: NetworkName, node: SetNode): BackupNode {
     enabled: node.enabled,
     ...(masterSecrets.length > 0 && { masterSecrets }),
     ...getReplicationModes(node),
-    ...(listMutedCounterparties(node).length > 0 && { mutedCounterparties: listMutedCounterparties(node) }),
+    ...(mutedCounterparties.length > 0 && { mutedCounterparties }),
   };
 }
 

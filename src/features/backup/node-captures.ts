@@ -13,11 +13,7 @@ import { assertCompatiblePgDumpIfReachable } from '#io/postgres/dumps/tool.ts';
 import { openSnapshotWithoutNotes } from '#io/postgres/sessions/snapshot.ts';
 import { queryServerMark } from '#io/postgres/wal/server-mark.ts';
 import { toByteStream } from '#io/streams/chunks.ts';
-import { createPairedDumps, type PairedDumps } from '#ledgers/canton/backup/paired-dumps.ts';
-import { NOT_STOPPED_NOTE } from '#ledgers/canton/backup/unstoppable.ts';
-import { readReplicaForBackup } from '#ledgers/lightning/replication/use-cases/replica-copy.ts';
-import { readStandbyCopy, readWitnessNotes } from '#ledgers/lightning/replication/wallet/copy.ts';
-import type { Fetched } from '#protocols/contracts/fetched.ts';
+import type { Fetched, LocalFetchPorts } from '#protocols/contracts/fetched.ts';
 import { createDirectReader } from '#protocols/readers/database-reader.ts';
 import { createValidatingPositionReader } from '#protocols/readers/position-reader.ts';
 import { getSetLedger, listNonDatabaseComponents } from '#protocols/registry.ts';
@@ -32,17 +28,23 @@ import { withChainHeadNote } from './capture/after-chain.ts';
 import type { LocalCapture } from './capture/captures.ts';
 import { readReusableChunks, storeChunks } from './capture/chunks.ts';
 import { type CapturePorts, captureDatabase, storeCaptureArtifact } from './capture/database-capture.ts';
+import type { PairedDumps } from './capture/database-hooks.ts';
 import { readPreviousSize, withExpectedSize } from './capture/expected-size.ts';
 import { withServiceStopped } from './capture/halts.ts';
 import { createPgBackRestCaptures } from './capture/pgbackrest.ts';
 import type { DumpStandby } from './capture/standby-dumps.ts';
 import { finishVolumeCapture } from './capture/volumes.ts';
 import { createHaltPorts, findErrorIfNodeHalted } from './halted-nodes.ts';
+import type { BackupLedger } from './ledger.ts';
 import { createOneTimeQuiesceIfConfigured, createRdsSnapshotCapture, type Quiesce } from './quiesce.ts';
 import { listSnapshotSources } from './snapshot-sources.ts';
 import { findDumpStandby } from './standbys.ts';
 import { createRunningVolumeCapture } from './volumes/running.ts';
 import { assertVolumeCanBeSnapshotted, checkDatabaseVolume, takeVolumeSnapshot } from './volumes/snapshots.ts';
+
+interface NodeCapturePorts extends CapturePorts {
+  readonly ledger: BackupLedger;
+}
 
 /**
  * Creates a function that returns the local capture of each component of a node. `onBegun` is called with every volume
@@ -51,7 +53,7 @@ import { assertVolumeCanBeSnapshotted, checkDatabaseVolume, takeVolumeSnapshot }
 export function createComponentCaptureFactory(
   ctx: LoadedConfig,
   prepared: PreparedNode,
-  ports: CapturePorts,
+  ports: NodeCapturePorts,
   onBegun: (snapshot: PendingSnapshot) => void = () => {},
 ): (component: string) => LocalCapture {
   const { node, databases } = prepared;
@@ -65,7 +67,7 @@ export function createComponentCaptureFactory(
     quiesce === undefined && ports.dumper === undefined
       ? createRunningVolumeCapture(prepared, { ...ports, env, onBegun })
       : undefined;
-  const pairs = createPairedDumps(prepared);
+  const pairs = ports.ledger.createPairedDumps?.(prepared);
 
   const createCaptureOfDatabase = (component: string, database: PostgresSource): LocalCapture => {
     const ofRepository = physical?.get(component);
@@ -105,7 +107,7 @@ export function createComponentCaptureFactory(
 /** What decides where and when a dump's snapshot is taken. */
 interface DumpChoices {
   readonly quiesce: Quiesce | undefined;
-  readonly pairs: PairedDumps;
+  readonly pairs: PairedDumps | undefined;
   readonly standby: DumpStandby | undefined;
 }
 
@@ -137,7 +139,7 @@ function createDatabaseCapture(
       const quiet = await quiesce?.(order, control);
       if (quiet !== undefined && 'unstoppable' in quiet) {
         const captured = await captureDatabase(database, order, ports, { ...control, progress });
-        return { ...captured, notes: { ...captured.notes, [NOT_STOPPED_NOTE]: quiet.unstoppable } };
+        return { ...captured, notes: { ...captured.notes, ...quiet.unstoppable.notes } };
       }
 
       const begun = quiet?.servers.volumes.get(component);
@@ -150,12 +152,12 @@ function createDatabaseCapture(
 }
 
 /** The state of a physical backup is fixed only when it has ended. */
-const withNotedState = (capture: LocalCapture, pairs: PairedDumps): LocalCapture => ({
+const withNotedState = (capture: LocalCapture, pairs: PairedDumps | undefined): LocalCapture => ({
   ...capture,
   take: async (order, control) => {
     const captured = await capture.take(order, control);
     const { reading, physical } = captured;
-    pairs.noteState({ component: order.component, role: order.role, reading, physical });
+    pairs?.noteState({ component: order.component, role: order.role, reading, physical });
     return captured;
   },
 });
@@ -165,7 +167,7 @@ function createFetchedCapture(
   ctx: LoadedConfig,
   prepared: PreparedNode,
   fetched: Fetched,
-  ports: CapturePorts & Pick<VolumeSnapshotContext, 'onBegun'>,
+  ports: NodeCapturePorts & Pick<VolumeSnapshotContext, 'onBegun'>,
 ): LocalCapture {
   const recipients = sha256(toCanonicalBytes(ctx.config.encryption));
   const environment = omitSecretVariables(ports.env, ctx.config);
@@ -192,15 +194,10 @@ function createFetchedCapture(
       const snapshotContext = { attempt: order, environment, signal, onBegun: ports.onBegun };
       const form = { earlier: earlier ?? new Map(), recipients, signal, onBytes, onStored: addChunkSizesToNotes };
       const readPreviousFacts = async () => (await findNewestManifest(ports.vault, order.node))?.facts;
-      const captured = await fetched.capture({
+      const fetchPorts: LocalFetchPorts = {
         ...createNodePorts(ctx, () => ports.clock.now(), signal),
         environment,
         isEncrypted: ctx.config.encryption !== 'none',
-        readReplica: async (folder) => readReplicaForBackup(folder, ports.clock.now(), await readPreviousFacts()),
-        readWallet: async (folder) => ({
-          copy: await readStandbyCopy(folder, environment, signal),
-          notes: await readWitnessNotes(folder, environment, signal),
-        }),
         readPreviousFacts,
         snapshot: (volume) => takeVolumeSnapshot(volume, snapshotContext, (message) => progress({ bytes: 0, message })),
         store: (bytes, form) => storeCaptureArtifact(ports, order, toByteStream(bytes), { ...form, signal }),
@@ -212,7 +209,8 @@ function createFetchedCapture(
         },
         readIdentity: (role) => tryReadIdentityFromDatabase(role, prepared, ports.env),
         recordAbsence: (why, identity) => storeAbsentIdentitiesMarker(order, why, identity, ports),
-      });
+      };
+      const captured = await fetched.capture(ports.ledger.extendFetchPorts?.(fetchPorts) ?? fetchPorts);
       return { ...captured, notes: { ...captured.notes, ...notes, ...buildEncryptionNote(ports.encryption) } };
     },
   };

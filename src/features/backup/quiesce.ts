@@ -6,7 +6,6 @@ import type { PendingSnapshot, VolumeSnapshotContext } from '#core/sets/volumes.
 import { SourceUnusable } from '#core/snapshots/rds.ts';
 import { type PostgresSource, parseConnection } from '#io/postgres/connection.ts';
 import { openSession } from '#io/postgres/sessions/session.ts';
-import { CannotStop, findUnstoppableComponent } from '#ledgers/canton/backup/unstoppable.ts';
 import { createValidatingPositionReader } from '#protocols/readers/position-reader.ts';
 import { getSetLedger } from '#protocols/registry.ts';
 import type { LoadedConfig } from '../shared/config.ts';
@@ -18,6 +17,7 @@ import type { CapturePorts } from './capture/database-capture.ts';
 import { withServiceStopped } from './capture/halts.ts';
 import { type QuietDatabase, type QuietMoment, snapshotWhileWritersStopped } from './capture/quiesce.ts';
 import { createHaltPorts, WRITERS } from './halted-nodes.ts';
+import type { BackupLedger, StopRisk } from './ledger.ts';
 import { listSnapshotSources, type SnapshotSource } from './snapshot-sources.ts';
 import { snapshotVolumes } from './volumes/snapshots.ts';
 
@@ -27,12 +27,15 @@ interface ServerSnapshots {
   readonly volumes: ReadonlyMap<string, PendingSnapshot>;
 }
 
-/** The node was not stopped, because this component might not start again. All of its databases are dumped. */
+/** The node was not stopped, because it might not start again. All of its databases are dumped. */
 interface NotStopped {
-  readonly unstoppable: string;
+  readonly unstoppable: StopRisk;
 }
 
-/** Stops the node's writers, and resolves to the state of all its databases at that moment. Rejects with `CannotStop`. */
+/**
+ * Stops the node's writers, and resolves to the state of all its databases at that moment. Rejects with the `refusal` of
+ * a `StopRisk`.
+ */
 export type Quiesce = (
   order: CaptureOrder,
   control: CaptureControl,
@@ -48,10 +51,10 @@ const POLL_MS = 5_000;
 export function createOneTimeQuiesceIfConfigured(
   ctx: LoadedConfig,
   prepared: PreparedNode,
-  ports: CapturePorts & Pick<VolumeSnapshotContext, 'onBegun'>,
+  ports: CapturePorts & Pick<VolumeSnapshotContext, 'onBegun'> & { readonly ledger: BackupLedger },
 ): Quiesce | undefined {
   const { node, plan } = prepared;
-  const { env, clock, vault, onBegun } = ports;
+  const { env, clock, vault, ledger, onBegun } = ports;
   const writers = getSetLedger(node.protocol).writers?.(node);
   if (writers === undefined) return undefined;
   const sources = plan.waves
@@ -82,10 +85,10 @@ export function createOneTimeQuiesceIfConfigured(
   const snapshotWhileStopped = async (order: CaptureOrder, control: CaptureControl) => {
     const databases = await resolveDatabasesInCaptureOrder(ctx, prepared);
 
-    const unstoppable = await findUnstoppableComponent({ ...ctx, childEnv: env }, prepared);
+    const unstoppable = await ledger.findStopRisk?.({ ...ctx, childEnv: env }, prepared);
     if (unstoppable !== undefined) {
       // Only dumps keep their order without the stop.
-      if (databases.some(({ withServer }) => withServer)) throw new CannotStop(unstoppable);
+      if (databases.some(({ withServer }) => withServer)) throw unstoppable.refusal;
       return { unstoppable };
     }
 
@@ -95,6 +98,7 @@ export function createOneTimeQuiesceIfConfigured(
     return snapshotWhileWritersStopped(databases, {
       options: { environment: env },
       clock,
+      ledger,
       signal: control.signal,
       withWritersStopped: (work) =>
         withServiceStopped(target, writers, createHaltPorts(ctx, clock), control.signal, work),
@@ -181,7 +185,7 @@ export function createRdsSnapshotCapture(
     },
     take: async (order, control) => {
       const quiet = await quiesce(order, control);
-      if ('unstoppable' in quiet) throw new CannotStop(quiet.unstoppable);
+      if ('unstoppable' in quiet) throw quiet.unstoppable.refusal;
 
       const { read, servers } = quiet;
       const position = read.get(component);

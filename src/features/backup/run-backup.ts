@@ -15,6 +15,7 @@ import { getProtocol } from '#protocols/registry.ts';
 import { SETS } from '#vault/logs/manifest-log.ts';
 import { readManifest, type StoredManifest } from '#vault/logs/manifests.ts';
 import { type LoadedConfig, openEncryption } from '../shared/config.ts';
+import type { BaseContext } from '../shared/context.ts';
 import { Interrupted } from '../shared/errors/interrupted.ts';
 import { buildBackupRunInput, type PreparedNode } from '../shared/nodes.ts';
 import { openVaultSigner } from '../shared/signing-keys.ts';
@@ -24,6 +25,7 @@ import { type CaptureEvent, createLocalCaptures } from './capture/captures.ts';
 import type { CapturePorts } from './capture/database-capture.ts';
 import { LeftStopped } from './capture/halts.ts';
 import { findErrorIfNodeHalted, restartStoppedNodesOrWarn } from './halted-nodes.ts';
+import { loadBackupHooks } from './ledger.ts';
 import { createComponentCaptureFactory } from './node-captures.ts';
 import { findReplacedNodeAddressWarning } from './old-node.ts';
 import { createBackupRuntime } from './runtime/backup.ts';
@@ -71,7 +73,7 @@ export const runSetBackupLocally: typeof runSetWorkflow = (ctx, prepared, reques
   );
 
 async function runSetWorkflow(
-  ctx: LoadedConfig,
+  ctx: LoadedConfig & Pick<BaseContext, 'ledgers'>,
   prepared: PreparedNode,
   request: BackupRequest,
   { clock, env, signal, onCapture, dumper, testRecipient, beforeStop, warn = () => {}, ...overrides }: BackupDeps,
@@ -91,10 +93,11 @@ async function runSetWorkflow(
   if (oldNode !== undefined) warn(`${oldNode.text}. ${oldNode.remedy}`);
   const signer = await openVaultSigner(ctx, vault);
   const encryption = await openEncryption(ctx, testRecipient);
+  const ledger = await loadBackupHooks(ctx.ledgers, prepared.node.protocol);
   const taken: PendingSnapshot[] = [];
   const since = clock.now();
   const ports = { vault, encryption, clock, env, reusesChunks: testRecipient === undefined, ...(dumper && { dumper }) };
-  const captures = createComponentCaptureFactory(ctx, prepared, { ...ports, beforeStop }, (snapshot) =>
+  const captures = createComponentCaptureFactory(ctx, prepared, { ...ports, ledger, beforeStop }, (snapshot) =>
     taken.push(snapshot),
   );
   const workflow = createBackupRuntime(await readWorkflowDefinition('backup'), {

@@ -1,25 +1,30 @@
-import { runsOnAws, writesUnencrypted } from '#config/from-aws.ts';
+import { writesUnencrypted } from '#config/from-aws.ts';
 import type { SetNode } from '#config/nodes.ts';
 import { isSetNode } from '#config/order.ts';
 import type { Config } from '#config/schema.ts';
-import { getLayout } from '#config/sections/layout.ts';
-import { getQuiesceStatus, getTopologyWarnings } from '#config/sections/topology.ts';
+import { getTopologyWarnings } from '#config/sections/topology.ts';
 import { listTimeZoneWarnings } from '#core/time/zone-abbreviations.ts';
 import type { Vault } from '#core/vault.ts';
 import { parseConnection } from '#io/postgres/connection.ts';
 import { isThisMachine } from '#io/system/local-host.ts';
-import { listLayoutWarnings } from '#protocols/canton/orderer/layout.ts';
-import { hasPeersByDefault } from '#protocols/canton/orderer/outlook.ts';
 import { getSetLedger, listNonDatabaseComponents } from '#protocols/registry.ts';
 import { formatVolumeLocation } from '#protocols/schema/volumes.ts';
 import type { LoadedConfig } from '../shared/config.ts';
+import type { BaseContext } from '../shared/context.ts';
 import { getDatabaseVolumes, listNodeVolumes } from '../shared/inventory/node-snapshots.ts';
 import { areVaultsOnThisMachine } from '../shared/inventory/vault-place.ts';
 import type { PreparedNode } from '../shared/nodes.ts';
 import { listSigningKeyWarnings } from '../shared/signing-keys.ts';
+import { loadBackupHooks } from './ledger.ts';
+
+type ConfigWithLedgers = LoadedConfig & Pick<BaseContext, 'ledgers'>;
 
 /** Lists the risks of backing up a node with this config. `plan` and `backup` always show them. */
-export async function listBackupWarnings(ctx: LoadedConfig, prepared: PreparedNode, vault?: Vault): Promise<string[]> {
+export async function listBackupWarnings(
+  ctx: ConfigWithLedgers,
+  prepared: PreparedNode,
+  vault?: Vault,
+): Promise<string[]> {
   const unencrypted =
     'encryption: none: every reader of the vault can read the node’s private keys. Give encryption.recipients.';
   return [
@@ -32,12 +37,13 @@ export async function listBackupWarnings(ctx: LoadedConfig, prepared: PreparedNo
 
 /** Lists the risks that are specific to one node. `addresses` are this machine's IP addresses. */
 export async function listNodeConfigRisks(
-  ctx: LoadedConfig,
+  ctx: ConfigWithLedgers,
   prepared: PreparedNode,
   addresses?: readonly string[],
 ): Promise<string[]> {
   const { vault } = ctx.config;
   const { node } = prepared;
+  const ledger = await loadBackupHooks(ctx.ledgers, node.protocol);
   const volumes = [...getDatabaseVolumes(node).keys()];
   const isLocalHost = (host: string) => isThisMachine(host, addresses);
   const sharesHost = isLocalNode(prepared, isLocalHost) && (await areVaultsOnThisMachine(ctx, addresses));
@@ -46,17 +52,10 @@ export async function listNodeConfigRisks(
   return [
     ...(getSetLedger(node.protocol).warnings?.(node) ?? []),
     ...getTopologyWarnings(prepared.components, prepared.protocol),
-    ...listOrdererWarnings(ctx.config, prepared),
+    ...(ledger.listLayoutWarnings?.(ctx.config, prepared) ?? []),
     ...(sharesHost ? [sameHost] : []),
     ...(volumes.length === 0 ? [] : [describeSnapshotOnlyRisk(volumes), ...listSharedVolumeWarnings(ctx.config, node)]),
   ];
-}
-
-/** A super validator is expected to have peers. `status` warns if its backups show that it has none. */
-function listOrdererWarnings(config: Config, { node, protocol }: PreparedNode): string[] {
-  const isAtOneMoment = getQuiesceStatus(node) === 'yes';
-  if (isAtOneMoment || hasPeersByDefault(protocol) || node.archiveOf !== undefined) return [];
-  return listLayoutWarnings(getLayout(node), !runsOnAws(config, node));
 }
 
 const describeSnapshotOnlyRisk = (components: readonly string[]): string =>

@@ -181,7 +181,7 @@ export function createCheckRunner(
     };
     const jobs: CheckJob[] = [
       ...(ctx
-        ? createConfigCheckJobs(
+        ? await createConfigCheckJobs(
             {
               ...ctx,
               vault,

@@ -10,7 +10,6 @@ import { canServeTest, getRestoreTestSeconds, WEEKLY_TESTS } from '#config/resto
 import { getBackupNodes } from '#config/sets/backup-nodes.ts';
 import { getConfiguredSchedule, getTimeOfDay } from '#config/sets/every.ts';
 import { setting } from '#core/checks/remedy.ts';
-import { listMutedCounterparties } from '#protocols/canton/counterparties.ts';
 import { getSetLedger } from '#protocols/registry.ts';
 import { hasKeySecrets } from '#protocols/schema/chain-node.ts';
 import type { SetNode } from '#protocols/schema/node-schema.ts';
@@ -84,7 +83,7 @@ export async function listConfiguredCheckedNodes(
         readNotes: () => live.readNotes(node),
         listUnread: (fact) => live.listUnread(node, fact),
       }),
-      mutedCounterparties: listMutedCounterparties(node),
+      mutedCounterparties: getSetLedger(node.protocol).listMutedCounterparties?.(node) ?? [],
       isRetired: !node.enabled && node.chain === undefined,
       databases: Object.keys(node.components),
       ...common,

@@ -6,10 +6,11 @@ import { RpcRefused } from '#io/http/json-rpc-errors.ts';
 import { isDatabaseAbsent } from '#io/postgres/absence.ts';
 import { DatabaseUnavailable, LoginRefused, PostgresToolFailed, WrongPassword } from '#io/postgres/errors.ts';
 import { isDatabaseGone } from '#io/postgres/failures.ts';
-import { LightningSilent } from '#protocols/lightning/errors.ts';
+import { ledgers } from '#protocols/ledgers.ts';
 import { isNodeAbsent, isServerFailure } from '#protocols/shared/answers.ts';
 
 const DATABASE_FAILURES = [DatabaseUnavailable, LoginRefused, PostgresToolFailed, WrongPassword];
+const SILENCE_ERRORS = ledgers.flatMap((ledger) => (ledger.keeps === 'sets' ? (ledger.silenceErrors ?? []) : []));
 
 /** False if nothing answers at the address, or if this machine lacks a secret, a program or a permission. */
 function isFailedRead(error: unknown): boolean {
@@ -44,7 +45,8 @@ function isUnexpectedSilence({ check, subject }: CheckResult, finding: CheckFind
   if (check.needs !== 'node' || !mustAnswer(concerned)) return false;
 
   const isLate = isTimeout(error) || (error === undefined && finding.problem === 'DATABASE_UNREAD');
-  return isLate ? expected.isPatient : isNodeAbsent(error) || error instanceof LightningSilent;
+  if (isLate) return expected.isPatient;
+  return isNodeAbsent(error) || SILENCE_ERRORS.some((Silence) => error instanceof Silence);
 }
 
 /** Marks the checks that would have run, had a read not failed. They raise no alarm, but never count as passed. */

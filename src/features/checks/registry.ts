@@ -7,14 +7,8 @@ import { omitArchives } from '#config/sets/archives.ts';
 import { type CheckInfo, createFirstOccurrenceFilter, toOkFinding, toSkippedFinding } from '#core/checks/results.ts';
 import { getErrorMessage } from '#core/errors.ts';
 import { listErrorCodes } from '#io/async/outages.ts';
-import { appsCheck } from '#ledgers/canton/checks/apps.ts';
-import { changesCheck } from '#ledgers/canton/checks/changes.ts';
-import { pruningCheck } from '#ledgers/canton/checks/pruning.ts';
-import { recoveryTimeCheck } from '#ledgers/ethereum/checks/recovery-time.ts';
-import { replicasCheck } from '#ledgers/lightning/checks/replicas.ts';
-import { isAppRole } from '#protocols/canton/ingestion.ts';
-import { getProtocol, getSetLedger } from '#protocols/registry.ts';
-import type { ComponentConfig, SetNode } from '#protocols/schema/node-schema.ts';
+import { getSetLedger } from '#protocols/registry.ts';
+import type { SetNode } from '#protocols/schema/node-schema.ts';
 import { KEYS_CHECK } from '#vault/checks/keys.ts';
 import { LOSS_CHECK } from '#vault/checks/loss.ts';
 import { MAINTENANCE_CHECK } from '#vault/checks/maintenance.ts';
@@ -22,6 +16,7 @@ import { MEMBERS_CHECK } from '#vault/checks/members.ts';
 import { VAULT_CHECKS } from '#vault/checks/node-checks.ts';
 import type { CheckJob } from '#vault/checks/run.ts';
 import { findPgBackRestConfig } from '../restore/kinds/pgbackrest/plan/servers.ts';
+import { type LedgerTable, loadHooksOfAll } from '../shared/ledger-table.ts';
 import { prepareSetNode } from '../shared/nodes.ts';
 import { awsConfigCheck } from './aws/aws-config.ts';
 import { bucketCheck } from './aws/bucket.ts';
@@ -36,10 +31,12 @@ import { listConfiguredVpcs, vpcCheck } from './aws/vpc.ts';
 import { chainsCheck } from './chain/chains.ts';
 import { validatorsCheck } from './chain/validators.ts';
 import type { Check, CheckContext, ListedCheck } from './check.ts';
+import { comparesPositions, hasLogin, hasNode, hasPostgres, hasRds, isReadLive } from './conditions.ts';
 import { archivesCheck } from './databases/archives.ts';
 import { databasesCheck } from './databases/databases.ts';
 import { positionsCheck } from './databases/positions.ts';
 import { replicationCheck } from './databases/replication.ts';
+import type { LedgerCheck } from './ledger.ts';
 import { encryptionCheck, publicKeyCopyCheck, signingCheck } from './machine/keys.ts';
 import { machineCheck, stateFolderCheck } from './machine/machine.ts';
 import { notificationsCheck } from './machine/notifications.ts';
@@ -60,30 +57,13 @@ import { pinsCheck } from './vault/pins.ts';
 import { readBackBudgetCheck } from './vault/read-back-budget.ts';
 import { diskCheck, networkCheck, secondStoreCheck, vaultCheck } from './vault/vault.ts';
 
-const hasComponent =
-  (matches: (component: ComponentConfig) => boolean) =>
-  (node: AnyNode): boolean =>
-    isSetNode(node) && Object.values(node.components).some(matches);
-
-const hasPostgres = hasComponent(({ postgres }) => postgres !== undefined);
-const hasRds = hasComponent(({ rds, rdsCluster }) => (rds ?? rdsCluster) !== undefined);
-const hasLogin = hasComponent(({ postgres, positions }) => (postgres ?? positions) !== undefined);
-const isReadLive = (node: AnyNode): boolean => hasPostgres(node) || (isSetNode(node) && node.probe !== undefined);
-const hasApp = (node: AnyNode): boolean =>
-  isSetNode(node) && Object.entries(node.components).some(([name, { role = name }]) => isAppRole(role));
 const hasArchive = (node: AnyNode): boolean =>
   isSetNode(node) && Object.keys(node.components).some((name) => findPgBackRestConfig(node.components, name));
 export const hasLightningReplica = (node: AnyNode): boolean =>
   isSetNode(node) && getSetLedger(node.protocol).getReplicationFolder?.(node) !== undefined;
-const comparesPositions = (node: AnyNode): boolean => isSetNode(node) && getProtocol(node.protocol).laws.length > 0;
 
 const runsOnKubernetes = ({ deployment }: AnyNode): boolean =>
   (deployment?.kubernetes ?? deployment?.eks) !== undefined;
-
-const hasNode =
-  (matches: (node: AnyNode) => boolean) =>
-  ({ nodes }: Config): boolean =>
-    nodes.some(matches);
 
 /** Resolves a node's addresses, and shows the order of its captures. */
 const configCheck: Check = {
@@ -95,8 +75,11 @@ const configCheck: Check = {
     ),
 };
 
-/** The checks that need the config, in the order in which a person should correct the findings. */
-export const CHECKS: readonly ListedCheck[] = [
+/**
+ * The checks that need the config, in the order in which a person should correct the findings. A row without `run` is a
+ * `LedgerCheck`, which is loaded only for a config that has its ledger.
+ */
+export const CHECKS: readonly (ListedCheck | Omit<ListedCheck, keyof LedgerCheck>)[] = [
   { ...configCheck, needs: 'node', forEach: isSetNode },
   { ...haltedCheck, needs: 'config', forEach: isSetNode },
   { ...networkCheck, needs: 'config' },
@@ -134,9 +117,9 @@ export const CHECKS: readonly ListedCheck[] = [
   { ...encryptionCheck, needs: 'probe' },
   { ...databasesCheck, needs: 'probe', forEach: hasLogin },
   { ...positionsCheck, needs: 'node', appliesTo: hasNode((node) => isReadLive(node) && comparesPositions(node)) },
-  { ...changesCheck, needs: 'node', forEach: (node) => isReadLive(node) && comparesPositions(node) },
-  { ...appsCheck, needs: 'node', forEach: (node) => isReadLive(node) && hasApp(node) },
-  { ...pruningCheck, needs: 'config', appliesTo: hasNode((node) => hasLogin(node) && hasApp(node)) },
+  { id: 'changes', title: 'keys and packages', needs: 'node' },
+  { id: 'apps', title: 'apps after a recovery', needs: 'node' },
+  { id: 'pruning', title: 'pruning after a recovery', needs: 'config', reportsOnNodes: true },
   { ...rdsCheck, needs: 'aws', forEach: hasRds },
   { ...rdsTiesCheck, needs: 'probe', forEach: hasRds },
   {
@@ -151,7 +134,7 @@ export const CHECKS: readonly ListedCheck[] = [
   { ...lambdaConcurrencyCheck, needs: 'probe', appliesTo: ({ aws }) => aws !== undefined },
   { ...vpcCheck, needs: 'probe', appliesTo: (config) => listConfiguredVpcs(config).length > 0 },
   { ...drillsCheck, needs: 'config', appliesTo: ({ aws }) => aws?.drills !== undefined },
-  { ...recoveryTimeCheck, needs: 'config', forEach: isChainNode },
+  { id: 'recovery-time', title: 'recovery time', needs: 'config' },
   { ...historyCheck, needs: 'probe', appliesTo: hasNode((node) => listHistoryComponents(node).length > 0) },
   {
     ...objectivesCheck,
@@ -163,7 +146,7 @@ export const CHECKS: readonly ListedCheck[] = [
   { ...backgroundRateCheck, needs: 'probe', appliesTo: ({ backgroundRateLimit }) => backgroundRateLimit !== undefined },
   { ...oldNodesCheck, needs: 'config', forEach: () => true },
   ...ledgerChecks,
-  { ...replicasCheck, needs: 'node', alarm: 'REPLICA_FAILING', forEach: hasLightningReplica },
+  { id: 'lightning-replica', title: 'Lightning replica', needs: 'node', alarm: 'REPLICA_FAILING' },
   { ...chainsCheck, needs: 'node', forEach: isChainNode },
   { ...validatorsCheck, needs: 'node', forEach: isChainNode },
   { ...deploymentCheck, needs: 'probe', forEach: ({ deployment }) => deployment !== undefined },
@@ -183,6 +166,17 @@ export const ALL_CHECKS: readonly CheckInfo[] = [
   MAINTENANCE_CHECK,
 ].filter(createFirstOccurrenceFilter(({ id }) => id));
 
+/** The rows of `CHECKS` that the engine or a ledger of the config can run. */
+async function loadChecks(ledgers: LedgerTable, { nodes }: Config): Promise<ListedCheck[]> {
+  const protocols = nodes.map(({ protocol }) => protocol);
+  const hooks = await loadHooksOfAll(ledgers, 'checks', protocols);
+
+  return CHECKS.flatMap((row) => {
+    if ('run' in row) return row;
+    return hooks.flatMap(({ checks }) => checks?.[row.id] ?? []).map((check) => ({ ...check, ...row }));
+  });
+}
+
 /** An operator's role may not read a node's secrets, such as the one that exports its keys. */
 const isSecretDenied = (error: unknown): boolean =>
   ['SecretUnavailable', 'AccessDeniedException'].every((code) => listErrorCodes(error).includes(code));
@@ -193,11 +187,11 @@ const isBackedUpByStack = (config: Config, node: AnyNode): boolean =>
     : runsOnAws(config, node) || node.fargate !== undefined;
 
 /** Creates the jobs of `CHECKS` for the given nodes. Without `live`, those that need a running node must not be run. */
-export function createConfigCheckJobs(
+export async function createConfigCheckJobs(
   ctx: Omit<CheckContext, 'nodes' | 'setNodes' | 'chains' | 'prepareNode' | 'readLivePositions' | 'readPositionErrors'>,
   checked: readonly AnyNode[],
   live: LiveNodes | undefined,
-): CheckJob[] {
+): Promise<CheckJob[]> {
   const readLivePositions = live?.readPositions ?? (async () => new Map());
   const prepareNodes = async ({ needs, forEach }: ListedCheck, nodes: readonly SetNode[]) => {
     if (live === undefined || (needs !== 'node' && needs !== 'probe')) return [];
@@ -236,11 +230,14 @@ export function createConfigCheckJobs(
       }
     },
   });
-  return CHECKS.filter((check) => check.appliesTo?.(ctx.config) ?? true).flatMap((check) => {
-    // The databases and the deployment of an archive are checked with its node in RDS.
-    const nodes = check.needs === 'config' ? checked : omitArchives(checked);
-    return check.forEach === undefined
-      ? createJob(check, ctx.config.network, nodes)
-      : nodes.filter(check.forEach).map((node) => createJob(check, node.name, [node]));
-  });
+  const checks = await loadChecks(ctx.ledgers, ctx.config);
+  return checks
+    .filter((check) => check.appliesTo?.(ctx.config) ?? true)
+    .flatMap((check) => {
+      // The databases and the deployment of an archive are checked with its node in RDS.
+      const nodes = check.needs === 'config' ? checked : omitArchives(checked);
+      return check.forEach === undefined
+        ? createJob(check, ctx.config.network, nodes)
+        : nodes.filter(check.forEach).map((node) => createJob(check, node.name, [node]));
+    });
 }

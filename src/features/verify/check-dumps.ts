@@ -24,6 +24,10 @@ export interface DumpsVerdict {
   readonly findings: readonly DumpFinding[];
 }
 
+export interface DumpsResult extends DumpsVerdict {
+  readonly nodes: readonly DumpedNode[];
+}
+
 /**
  * Checks whether dumps can be restored together. Dumps that cannot be compared are excluded with a finding, so that
  * they do not hide the problems of the others. `readFindings`: the findings from reading the files.

@@ -2,7 +2,7 @@ import * as z from 'zod';
 import { Comparison, Reading } from '#core/sets/positions.ts';
 import { FindingJson } from '#core/verify/verify-report.ts';
 import type { Json } from '../shared/json.ts';
-import type { DumpsResult } from './verify-dumps.ts';
+import type { DumpsResult } from './check-dumps.ts';
 
 const [KnownReading] = Reading.options;
 

@@ -3,7 +3,6 @@ import type { LedgerEntry } from '#features/shared/ledger-table.ts';
 export const ethereum: LedgerEntry = {
   protocols: ['ethereum', 'tessera'],
   load: {
-    backup: async () => (await import('./backup/hooks.ts')).ethereumBackup,
     checks: async () => (await import('./checks/hooks.ts')).ethereumChecks,
     restore: async () => (await import('./restore/hooks.ts')).ethereumRestore,
     setup: async () => (await import('./setup/hooks.ts')).ethereumSetup,

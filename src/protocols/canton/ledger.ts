@@ -1,5 +1,6 @@
 import type { SetLedger } from '../contracts/ledger.ts';
 import { canton } from './canton.ts';
+import { listMutedCounterparties } from './counterparties.ts';
 import { CantonNode, createQuiesceStopStartControls } from './quiesce.ts';
 
 export const cantonLedger: SetLedger<CantonNode> = {
@@ -9,6 +10,7 @@ export const cantonLedger: SetLedger<CantonNode> = {
   node: CantonNode,
   example: 'canton-synchronizer',
   writers: createQuiesceStopStartControls,
+  listMutedCounterparties,
   explainWhyUnsupportedOnAws: ({ quiesce }) =>
     quiesce === undefined ? undefined : 'only a machine of your own can run the commands of `quiesce`',
 };

@@ -51,10 +51,16 @@ export interface SetLedger<Node extends SetNode = SetNode> extends LedgerBase {
   getReplicationFolder?(node: Node): string;
   /** Asks the running node where its protocol's `outside` parts are. Quick. `others`: the config's nodes of this ledger. */
   readCopies?(node: Node, ports: NodePorts, others: readonly Node[]): Promise<readonly LedgerCopy[]>;
+  /** The errors by which the ledger's own client says that a node does not answer. `isNodeAbsent` knows those of HTTP. */
+  readonly silenceErrors?: readonly (abstract new (
+    ...args: never[]
+  ) => Error)[];
   /** What the running node has gained that a set lacks, or undefined. Quick. `serve` then takes an extra backup. */
   describeAdditions?(node: Node, set: Pick<Manifest, 'facts'>, ports: NodePorts): Promise<string | undefined>;
   /** Those parts whose loss the config accepts. */
   listAcceptedLosses?(node: Node): readonly string[] | undefined;
+  /** The counterparties whose differing commitments raise no alarm. */
+  listMutedCounterparties?(node: Node): string[];
   /** What a restore needs, and no backup has. The recovery page names it, one line each. */
   listKept?(node: Node, isEncrypted: boolean): readonly string[];
   /** A secret of the config that a restore brings back, so that a new machine need not have it. */

@@ -5,6 +5,7 @@ import { warnOfUnreadSettings } from './capture-settings.ts';
 import { listLightningComponents } from './captures.ts';
 import { describeNewFundings } from './channel-backups.ts';
 import { channelsCheck, databaseCheck, secretCheck, spoolCheck } from './checks.ts';
+import { LightningSilent } from './errors.ts';
 import { lightning } from './lightning.ts';
 import { readChannelsCopy } from './options.ts';
 import { describeReplicaChange } from './replica-facts.ts';
@@ -20,6 +21,7 @@ export const lightningLedger: SetLedger<LightningNode> = {
   fetched: listLightningComponents,
   getReplicationFolder: ({ folder }) => folder,
   readCopies: async (node, { signal }) => [await readChannelsCopy(createLightningRpc(node, signal))],
+  silenceErrors: [LightningSilent],
   describeAdditions: async (node, { facts }, { signal }) => {
     const rpc = createLightningRpc(node, signal);
     return (await describeReplicaChange(node.folder, rpc, facts)) ?? (await describeNewFundings(rpc, facts));

@@ -3,14 +3,10 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, test } from '@jest/globals';
 import { ChainFilesJson, toChainFilesJson } from '#features/verify/chain-files-json.ts';
-import { DumpsJson, toDumpsJson } from '#features/verify/dumps-json.ts';
 import { verifyChainFiles } from '#features/verify/verify-chain-files.ts';
-import { verifyDumpFilesRestorableTogether } from '#features/verify/verify-dumps.ts';
 import { buildToyChain } from '../../support/chain/toy-chain.ts';
 import { createTestContext } from '../../support/context.ts';
 import { assertMatchesSchema } from '../../support/json-result.ts';
-import { renderPlainDump } from '../../support/sets/canton-dumps.ts';
-import { buildAppFacts, buildLedgerFacts, formatStoreOffset } from '../../support/sets/canton-facts.ts';
 
 const cwd = await mkdtemp(join(tmpdir(), 'ledgerhold-verify-files-'));
 afterAll(() => rm(cwd, { recursive: true }));
@@ -33,21 +29,3 @@ test('verify sorts exported block files by block number, and fails the first fil
   });
   assertMatchesSchema(ChainFilesJson, toChainFilesJson(result));
 });
-
-test.each([
-  [223n, 'proven', []],
-  [225n, 'violated', ['POSITIONS_VIOLATED']],
-])(
-  'verify fails if an app’s dump has newer events than its node’s (app at event %d, node at 224: %s)',
-  async (offset, status, codes) => {
-    await writeFile(join(cwd, 'app'), renderPlainDump(buildAppFacts(['0', formatStoreOffset(offset)])));
-    await writeFile(join(cwd, 'participant'), renderPlainDump(buildLedgerFacts('224')));
-
-    const result = await verifyDumpFilesRestorableTogether(ctx, ['app', 'participant']);
-
-    expect(result.status).toBe(status);
-    expect(result.nodes.map(({ reading }) => reading.role)).toEqual(['app', 'participant']);
-    expect(result.findings.map(({ code }) => code)).toEqual(codes);
-    assertMatchesSchema(DumpsJson, toDumpsJson(result));
-  },
-);

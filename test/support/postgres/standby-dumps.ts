@@ -1,9 +1,9 @@
 import type { Artifact, Captured } from '#core/sets/receipts.ts';
+import { takeDumpSnapshot } from '#features/backup/capture/dump-session.ts';
 import { type DumpStandby, dumpPreferringStandby } from '#features/backup/capture/standby-dumps.ts';
 import { parseConnection } from '#io/postgres/connection.ts';
 import { dumpDatabase } from '#io/postgres/dumps/dump.ts';
 import { readAllBytes } from '#io/streams/chunks.ts';
-import { takeDumpSnapshot } from '#ledgers/canton/backup/startable-snapshot.ts';
 import { TINY_RANGES } from './ranged-dumps.ts';
 
 export interface StandbyDumpOptions extends Partial<Pick<DumpStandby, 'isRequired' | 'waitSeconds'>> {
@@ -48,7 +48,7 @@ export async function dumpWithStandby(
         jobs,
         rangeSizes: TINY_RANGES,
         beforeRestart: use?.assertNotCancelled,
-        chooseSnapshot: async () => use && takeDumpSnapshot(await use.openSession(), 'participant', ports),
+        chooseSnapshot: async () => use && takeDumpSnapshot(await use.openSession(), undefined, ports),
         readPositions: async () => ({ status: 'unknown', reason: 'not asked' }),
         async store(dump) {
           archive = await readAllBytes(passOn(dump));

@@ -4,10 +4,12 @@ import { Slot } from '#core/names.ts';
 import type { Encryption } from '#core/ports.ts';
 import type { Vault } from '#core/vault.ts';
 import { createLocalCaptures, type LocalCapture } from '#features/backup/capture/captures.ts';
+import { loadBackupHooks } from '#features/backup/ledger.ts';
 import { createComponentCaptureFactory } from '#features/backup/node-captures.ts';
 import { type BackupState, createBackupRuntime } from '#features/backup/runtime/backup.ts';
 import type { LoadedConfig } from '#features/shared/config.ts';
 import { buildBackupRunInput, type PreparedNode, prepareSetNode } from '#features/shared/nodes.ts';
+import { LEDGERS } from '#ledgers/table.ts';
 import { createLeaseHolderId, isHolderProcessCertainlyDead } from '#local/holder.ts';
 import type { Protocol } from '#protocols/protocol.ts';
 import { getProtocol } from '#protocols/registry.ts';
@@ -59,6 +61,7 @@ export async function createFixtureCaptures(fixture: BackupFixture) {
     encryption: fixture.encryption,
     clock: fixture.clock ?? clock,
     env: process.env,
+    ledger: await loadBackupHooks(LEDGERS, prepared.node.protocol),
   });
   const captures = (component: string): LocalCapture => {
     const capture = captureOf(component);

@@ -9,6 +9,7 @@ import { Run } from '#core/sets/run.ts';
 import { createCalendar } from '#core/time/calendar.ts';
 import { getSecondOfDay, toSlot } from '#core/time/schedule.ts';
 import { createLocalCaptures } from '#features/backup/capture/captures.ts';
+import { loadBackupHooks } from '#features/backup/ledger.ts';
 import { createComponentCaptureFactory } from '#features/backup/node-captures.ts';
 import { readWorkflowDefinition } from '#features/backup/run-backup.ts';
 import { createBackupRuntime } from '#features/backup/runtime/backup.ts';
@@ -87,6 +88,7 @@ async function deploy(year: Year) {
   const { clock, signal } = ctx;
   const prepared = await prepareSetNode(ctx, requireNamedOrOnlyNode(ctx.config, VALIDATOR));
   const [vault, signer, encryption] = await Promise.all([ctx.openVault(), openSigner(ctx), openEncryption(ctx)]);
+  const ledger = await loadBackupHooks(ctx.ledgers, prepared.node.protocol);
   const readKeys = async () => [await signer.publicKeyPem()];
   const common = { vault, clock, isHolderGone: () => false, lookupProtocol: getProtocol, readKeys };
   const schedule = getSchedule(year);
@@ -95,7 +97,7 @@ async function deploy(year: Year) {
     ...(schedule.at !== undefined && { at: schedule.at }),
   });
   const execute = async (run: Run) => {
-    const factory = createComponentCaptureFactory(ctx, prepared, { vault, encryption, clock, env: {} });
+    const factory = createComponentCaptureFactory(ctx, prepared, { vault, encryption, clock, env: {}, ledger });
     const ports = { ...common, signer, captures: createLocalCaptures(factory, () => {}) };
     const runtime = createBackupRuntime(await readWorkflowDefinition('backup'), ports);
     await runBestEffort(() => runtime.backup(run, { executionId: `execution-${year.trueTime}`, signal }));

@@ -1,6 +1,5 @@
 import type { Command } from 'commander';
 import { Sha256 } from '#core/names.ts';
-import { countRestoredCounterparties } from '#features/checks/nodes/counterparties.ts';
 import { getOwnRestore, isOwnPlan, RESTORE_LEDGERS } from '#features/restore/ledgers/ledgers.ts';
 import { RestoreCheckJson, toRestoreCheckJson } from '#features/restore/run/check-json.ts';
 import { checkRecoverySteps } from '#features/restore/run/check-steps.ts';
@@ -11,6 +10,7 @@ import { checkNodeWithoutPlan } from '#features/restore/steps/check-node.ts';
 import { checkRestoredNetwork } from '#features/restore/steps/check-restore.ts';
 import type { VaultAccess } from '#features/shared/context.ts';
 import { UsageError } from '#features/shared/usage-error.ts';
+import { countRestoredCounterparties } from '#ledgers/canton/checks/counterparties.ts';
 import { ChainCheckJson } from '#ledgers/ethereum/restore/check.ts';
 import { createBaseContext } from '../../base-context.ts';
 import type { CliContext, CommandResult, HandlerFactory } from '../../command.ts';

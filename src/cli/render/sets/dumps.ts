@@ -1,7 +1,7 @@
 import { type Comparison, formatMicrosAsSeconds } from '#core/sets/positions.ts';
 import { formatCounter } from '#core/text/format-counter.ts';
 import { formatTable } from '#features/shared/format.ts';
-import type { DumpsResult } from '#features/verify/verify-dumps.ts';
+import type { DumpsResult } from '#features/verify/check-dumps.ts';
 import type { RenderAdvice } from '../../command.ts';
 import { formatFinding } from '../verify.ts';
 

@@ -22,14 +22,17 @@ import { readCommitmentsNote } from '#vault/sets/commitments.ts';
 import { writeDumpResult, writeHeartbeat } from '#vault/sets/dump-records.ts';
 import type { Environment } from '../../shared/context.ts';
 import { Interrupted } from '../../shared/errors/interrupted.ts';
+import type { LedgerTable } from '../../shared/ledger-table.ts';
 import type { CaptureControl } from '../capture/captures.ts';
 import { captureDatabase } from '../capture/database-capture.ts';
+import { loadBackupHooks } from '../ledger.ts';
 import { findTaskStandby, resolveDumpSource } from './dump-source.ts';
 
 export type DumpTaskResult = { readonly status: 'captured' } | { readonly status: 'failed'; readonly error: unknown };
 
 /** What the dump task needs from its process. */
 export interface DumpTaskDeps {
+  readonly ledgers: LedgerTable;
   readonly env: Environment;
   readonly clock: Clock;
   /** Aborts with `Interrupted` when the task must end. */
@@ -38,7 +41,7 @@ export interface DumpTaskDeps {
   log(line: Readonly<Record<string, unknown>>): void;
 }
 
-interface DumpTask extends LeasePorts, Pick<DumpTaskDeps, 'log'> {
+interface DumpTask extends LeasePorts, Pick<DumpTaskDeps, 'ledgers' | 'log'> {
   readonly order: DumpOrder;
   readonly encryption: Encryption;
   readonly env: Environment;
@@ -48,9 +51,9 @@ interface DumpTask extends LeasePorts, Pick<DumpTaskDeps, 'log'> {
 const PRIVATE_VARIABLES = /^(AWS_|ECS_|LEDGERHOLD_|VAULT_|ENVELOPE_)/;
 
 /** Takes the dump that the environment describes, and writes the result into the vault. Never rejects. */
-export async function runDumpTask({ env, clock, signal, log }: DumpTaskDeps): Promise<DumpTaskResult> {
+export async function runDumpTask({ ledgers, env, clock, signal, log }: DumpTaskDeps): Promise<DumpTaskResult> {
   try {
-    const task: DumpTask = { ...openTaskFromEnvironment(env, clock), log };
+    const task: DumpTask = { ...openTaskFromEnvironment(env, clock), ledgers, log };
     const { node, slot, fence, component } = task.order;
     log({ event: 'started', node, slot, fence, component });
     const warn = (message: string) => log({ event: 'outage', message });
@@ -102,7 +105,8 @@ async function dumpDatabaseIfAllowed(task: DumpTask, { signal, progress }: Captu
   };
   const order = { ...task.order, prefix: getAttemptPrefix(node, slot, fence) };
   const standby = findTaskStandby(source, resolved, task.env);
-  const captured = await captureDatabase({ ...database, standby }, order, task, { signal, progress });
+  const ledger = await loadBackupHooks(task.ledgers, protocol);
+  const captured = await captureDatabase({ ...database, standby }, order, { ...task, ledger }, { signal, progress });
   // The node in RDS reports its commitments itself, and more often.
   if (source.rds !== undefined) return { ...captured, notes: { ...captured.notes, [ARCHIVE_NOTE]: source.rds.node } };
   const { readCommitments } = createDirectReader(database.source, database.protocol, task.env);
@@ -167,7 +171,7 @@ async function writeHeartbeatsUntilAborted(
   }
 }
 
-function openTaskFromEnvironment(env: Environment, clock: Clock): Omit<DumpTask, 'log'> {
+function openTaskFromEnvironment(env: Environment, clock: Clock): Omit<DumpTask, 'ledgers' | 'log'> {
   const requireVariable = (name: string): string => {
     const value = env[name];
     if (value !== undefined && value !== '') return value;

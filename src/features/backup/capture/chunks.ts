@@ -15,7 +15,7 @@ import { readOrAddFinding } from '#vault/logs/verify-log.ts';
 import { readEvidenceWithKeys } from '#vault/records/evidence.ts';
 import { readManifestsNewestFirst } from '#vault/sets/newest.ts';
 import { CHUNK_LIST_LIMIT, storeArtifact } from '#vault/transfer/artifact.ts';
-import { type ArtifactFormat, type CapturePorts, getStoreOptions, type StorageOrder } from './database-capture.ts';
+import { type ArtifactFormat, getStoreOptions, type StorageOrder, type StoragePorts } from './database-capture.ts';
 
 type StoredChunk = ChunkList['pieces'][number];
 
@@ -75,7 +75,7 @@ const CHUNK_CONCURRENCY = 2;
 
 /** Stores an artifact in chunks, and reuses those of an earlier set. See `src/core/sets/chunks.ts`. */
 export async function storeChunks(
-  ports: CapturePorts,
+  ports: StoragePorts,
   order: StorageOrder,
   chunks: Iterable<ArtifactChunk>,
   { earlier, recipients, onBytes, onStored, ...form }: ChunkOptions,

@@ -7,14 +7,12 @@ import type { Artifact, Captured } from '#core/sets/receipts.ts';
 import type { Vault } from '#core/vault.ts';
 import { formatSourceWithoutCredentials, type PostgresSource } from '#io/postgres/connection.ts';
 import { CUSTOM_DUMP, type DumpOptions, dumpDatabase, type OpenedSnapshot } from '#io/postgres/dumps/dump.ts';
-import type { PairedDumps } from '#ledgers/canton/backup/paired-dumps.ts';
-import { openDumpSession, takeDumpSnapshot } from '#ledgers/canton/backup/startable-snapshot.ts';
-import { queryInventoryNotes } from '#protocols/canton/inventory.ts';
-import { SEQUENCER } from '#protocols/canton/orderer/pairs.ts';
 import type { Protocol } from '#protocols/protocol.ts';
 import { createValidatingPositionReader } from '#protocols/readers/position-reader.ts';
 import { type StoreOptions, storeArtifact } from '#vault/transfer/artifact.ts';
 import type { CaptureControl, LocalCapture } from './captures.ts';
+import type { DatabaseHooks, PairedDumps } from './database-hooks.ts';
+import { openDumpSession, takeDumpSnapshot } from './dump-session.ts';
 import { readDumpPlan } from './previous-dump.ts';
 import { createSharedMomentError, type DumpStandby, dumpPreferringStandby, type TakeDump } from './standby-dumps.ts';
 
@@ -26,11 +24,15 @@ export interface CapturePorts {
   readonly encryption: Encryption;
   readonly clock: Clock;
   readonly env: Readonly<Record<string, string | undefined>>;
+  readonly ledger: DatabaseHooks;
   /** Produces the database dumps. Default: a dumper that runs `pg_dump`. */
   readonly dumper?: Dumper;
   /** Called before a service of the node is stopped. If it rejects, the service keeps running. */
   readonly beforeStop?: ((component: string) => Promise<void>) | undefined;
 }
+
+/** The ports that store what a capture has read. */
+export type StoragePorts = Omit<CapturePorts, 'ledger'>;
 
 /** A way to dump a database. `content` is its format, as recorded in `Artifact.content`. */
 export interface Dumper {
@@ -78,17 +80,18 @@ export async function captureDatabase(
   ports: CapturePorts,
   { signal, progress }: CaptureControl,
 ): Promise<Captured> {
-  const { clock, env, dumper = PG_DUMP } = ports;
+  const { clock, env, ledger, dumper = PG_DUMP } = ports;
   const { component, role } = order;
   const pace = bytesPerSecond === undefined ? {} : { bytesPerSecond };
   const readPositions = createValidatingPositionReader(protocol, order, registered);
   let inventory: Readonly<Record<string, string>> = {};
 
   const snapshotPorts = { clock, env, signal, progress };
+  const choose = ledger.findSnapshotChooser?.(role);
   const chooseOnPrimary = async (): Promise<OpenedSnapshot | undefined> => {
     const paired = await pairs?.openSnapshot(component, snapshotPorts);
-    if (paired !== undefined || role !== SEQUENCER) return paired;
-    return takeDumpSnapshot(await openDumpSession(source, snapshotPorts), role, snapshotPorts);
+    if (paired !== undefined || choose === undefined) return paired;
+    return takeDumpSnapshot(await openDumpSession(source, snapshotPorts), choose, snapshotPorts);
   };
 
   // The snapshots of a pair must follow the state that is stored, so they wait while this dump is likely to start again:
@@ -111,11 +114,11 @@ export async function captureDatabase(
       ...(opened && { opened }),
       beforeRestart: use?.assertNotCancelled,
       chooseSnapshot: async () =>
-        use === undefined ? chooseOnPrimary() : takeDumpSnapshot(await use.openSession(), role, snapshotPorts),
+        use === undefined ? chooseOnPrimary() : takeDumpSnapshot(await use.openSession(), choose, snapshotPorts),
       readPositions: async (query) => {
         const reading = await readPositions(query);
         unnoted = reading;
-        inventory = await queryInventoryNotes(query);
+        inventory = (await ledger.queryNotes?.(query)) ?? {};
         return reading;
       },
       store: (dump) => {
@@ -143,7 +146,7 @@ export interface ArtifactFormat extends Partial<Pick<CaptureControl, 'signal'>> 
 }
 
 export function storeCaptureArtifact(
-  ports: CapturePorts,
+  ports: StoragePorts,
   order: StorageOrder,
   bytes: AsyncIterable<Uint8Array>,
   form: ArtifactFormat,
@@ -154,7 +157,7 @@ export function storeCaptureArtifact(
 
 /** Returns the options for storing a capture. `name` is the file extension, including those of the encodings. */
 export function getStoreOptions(
-  { encryption }: CapturePorts,
+  { encryption }: StoragePorts,
   { network, node, slot, component }: StorageOrder,
   { name, ...form }: ArtifactFormat,
 ): { readonly name: string; readonly options: StoreOptions } {

@@ -6,7 +6,6 @@ import { capRunningLeads } from '#core/sets/running-lead.ts';
 import { assertSharedBackupsKeepOrder } from '#core/sets/waves.ts';
 import { parseConnection } from '#io/postgres/connection.ts';
 import { openSnapshotWithoutNotes } from '#io/postgres/sessions/snapshot.ts';
-import { queryInventoryNotes } from '#protocols/canton/inventory.ts';
 import { createValidatingPositionReader } from '#protocols/readers/position-reader.ts';
 import { getSetLedger } from '#protocols/registry.ts';
 import type { PreparedNode } from '../../shared/nodes.ts';
@@ -27,7 +26,7 @@ export interface TakenBackup {
  */
 export function createPhysicalCapture(
   prepared: PreparedNode,
-  ports: Pick<CapturePorts, 'clock' | 'env'>,
+  ports: Pick<CapturePorts, 'clock' | 'env' | 'ledger'>,
   getServer: (component: string) => string | undefined,
   take: (server: string, order: CaptureOrder, control: CaptureControl) => Promise<TakenBackup>,
 ): LocalCapture['take'] {
@@ -79,7 +78,7 @@ function toLowerLimits(
 async function readPositions(
   names: readonly string[],
   { node, protocol, components, databases }: PreparedNode,
-  { clock, env }: Pick<CapturePorts, 'clock' | 'env'>,
+  { clock, env, ledger }: Pick<CapturePorts, 'clock' | 'env' | 'ledger'>,
 ): Promise<ReadonlyMap<string, QuietReading>> {
   const registered = getSetLedger(node.protocol).getIdentity?.(node);
   const positions = new Map<string, QuietReading>();
@@ -91,7 +90,7 @@ async function readPositions(
     await using snapshot = await openSnapshotWithoutNotes(parseConnection(source), { environment: env });
     const { queryFacts, serverVersion } = snapshot;
     const reading = await createValidatingPositionReader(protocol, part, registered)(queryFacts);
-    positions.set(name, { at, serverVersion, reading, notes: await queryInventoryNotes(queryFacts) });
+    positions.set(name, { at, serverVersion, reading, notes: (await ledger.queryNotes?.(queryFacts)) ?? {} });
   }
   return positions;
 }

@@ -8,7 +8,7 @@ import type { OpenedSnapshot } from '#io/postgres/dumps/dump.ts';
 import { type DatabaseServer, withDatabaseServer } from '#io/postgres/servers/database-server.ts';
 import { openSnapshot } from '#io/postgres/sessions/snapshot.ts';
 import type { ToolOptions } from '#io/postgres/tools.ts';
-import { queryInventoryNotes } from '#protocols/canton/inventory.ts';
+import type { DatabaseHooks } from './database-hooks.ts';
 
 export interface QuietDatabase {
   readonly component: string;
@@ -21,6 +21,7 @@ export interface QuietDatabase {
 export interface QuietPorts<Captured> {
   readonly options: ToolOptions;
   readonly clock: Clock;
+  readonly ledger: DatabaseHooks;
   /** The open snapshots are closed when this signal aborts. */
   readonly signal: AbortSignal;
   /** Runs `work` while every program that writes to the databases is stopped. */
@@ -64,7 +65,7 @@ const STATISTICS_DELAY_MS = 1_000;
  */
 export async function snapshotWhileWritersStopped<Captured>(
   databases: readonly QuietDatabase[],
-  { options, clock, signal, withWritersStopped, captureServers }: QuietPorts<Captured>,
+  { options, clock, ledger, signal, withWritersStopped, captureServers }: QuietPorts<Captured>,
 ): Promise<QuietMoment<Captured>> {
   const opened = new Map<string, Omit<OpenedSnapshot, 'notes'>>();
   const before = new Map<string, WriteActivity & QuietReading>();
@@ -89,7 +90,7 @@ export async function snapshotWhileWritersStopped<Captured>(
         const snapshot = await openSnapshot(parseConnection(each.source), options);
         opened.set(each.component, { snapshot, at });
         const { serverVersion } = snapshot;
-        const notes = each.withServer === true ? await queryInventoryNotes(snapshot.queryFacts) : {};
+        const notes = each.withServer === true ? ((await ledger.queryNotes?.(snapshot.queryFacts)) ?? {}) : {};
         const reading = await each.readPositions(snapshot.queryFacts);
         before.set(each.component, { ...seen, at, serverVersion, notes, reading });
         if (each.withServer !== true) continue;

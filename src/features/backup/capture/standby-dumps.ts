@@ -19,7 +19,7 @@ import { STANDBY_CONFLICT_REMEDY } from '#io/postgres/failures.ts';
 import { countRecoveryConflicts, hasNewConflict } from '#io/postgres/replication/standby-probes.ts';
 import { openStandbySession } from '#io/postgres/replication/standby-snapshot.ts';
 import { NoPostgresTools } from '#io/postgres/tool-folder.ts';
-import type { DumpSession, SnapshotPorts } from '#ledgers/canton/backup/startable-snapshot.ts';
+import type { DumpSession, SnapshotPorts } from './dump-session.ts';
 
 /** A component's `dumpFrom`. */
 export interface DumpStandby {

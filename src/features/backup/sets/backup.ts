@@ -5,18 +5,11 @@ import { listUnusedStandbys } from '#core/replication/dump-standby.ts';
 import { findIdentitiesAbsence } from '#core/sets/absent-identities.ts';
 import { listUnusedDumpJobs } from '#core/sets/dump-jobs.ts';
 import { listNotStarted } from '#core/sets/generations.ts';
-import { EndReceipt } from '#core/sets/receipts.ts';
 import { describeRollback } from '#core/sets/rollback.ts';
 import { listUnretainedSnapshots, RETAIN_REMEDY } from '#core/sets/volumes.ts';
-import { mapConcurrent } from '#io/async/map-concurrent.ts';
 import { listUnreadDumps } from '#io/postgres/dumps/dump.ts';
-import { listNotStoppedWarnings } from '#ledgers/canton/backup/unstoppable.ts';
-import { adviseNextBackup, describeRestartProblem } from '#protocols/canton/orderer/advice.ts';
-import { findRestartProblems, listBackedUpParts } from '#protocols/canton/orderer/outlook.ts';
-import { SEQUENCER } from '#protocols/canton/orderer/pairs.ts';
 import type { Reduced } from '#protocols/contracts/ledger.ts';
-import { getProtocol, getSetLedger } from '#protocols/registry.ts';
-import { readIfCited } from '#vault/logs/documents.ts';
+import { getSetLedger } from '#protocols/registry.ts';
 import { readOpenRollbacks } from '#vault/sets/rollbacks.ts';
 import type { Context } from '../../shared/context.ts';
 import { createNodePorts } from '../../shared/ledgers/ledger-ports.ts';
@@ -25,6 +18,7 @@ import type { PreparedNode } from '../../shared/nodes.ts';
 import type { CaptureEvent } from '../capture/captures.ts';
 import type { Dumper } from '../capture/database-capture.ts';
 import { findErrorIfNodeHalted } from '../halted-nodes.ts';
+import { loadBackupHooks } from '../ledger.ts';
 import { type BackupDeps, type BackupRequest, type BackupResult, runSetBackupLocally } from '../run-backup.ts';
 import { assertLocalCaptureSupported } from '../snapshot-sources.ts';
 import { createWarningReporter } from '../warn.ts';
@@ -79,7 +73,7 @@ export async function backUpSetNode(
 
   const result = await runBackupOnAws(ctx, node, request);
   const notStarted = describeNotStarted(node.name, listNotStarted(result.manifest.value));
-  const risks = [...notStarted, ...(await listRisks(node, result))];
+  const risks = [...notStarted, ...(await listRisks(ctx, node, result))];
   for (const risk of risks) ctx.report({ type: 'warning', message: risk });
   const warnings = [...listMissingFacts(node, result), ...risks];
   return { ...result, status: getSetBackupStatus(result, []), warnings, omitted: [] };
@@ -102,7 +96,7 @@ export async function backUpSetNodeLocally(
   const result = await runBackupWithCaptureObserver(ctx, prepared, request, options);
   const missingFacts = result.outcome === 'sealed' ? listMissingFacts(node, result) : [];
   for (const fact of missingFacts) warn(`the backup was stored without some facts of the network: ${fact}`);
-  const risks = await listRisks(node, result);
+  const risks = await listRisks(ctx, node, result);
   for (const risk of risks) warn(risk);
   const warnings = [...configWarnings, ...missingFacts, ...risks];
   return { ...result, status: getSetBackupStatus(result, omitted), warnings, omitted };
@@ -149,37 +143,31 @@ function getSetBackupStatus({ outcome, manifest }: BackupResult, omitted: readon
 const listMissingFacts = ({ protocol }: SetNode, { manifest }: BackupResult): readonly string[] =>
   getSetLedger(protocol).listMissingFacts?.(manifest.value.facts) ?? [];
 
-const listRisks = async (node: SetNode, result: BackupResult): Promise<string[]> => [
-  ...listSetRisks(node, result),
-  ...(await listRestartWarnings(node, result)),
+const listRisks = async (ctx: Context, node: SetNode, result: BackupResult): Promise<string[]> => [
+  ...(await listSetRisks(ctx, node, result)),
   ...(await listRollbackWarnings(result)),
 ];
 
-/** What a restore of a new set would mean for its synchronizer. */
-async function listRestartWarnings(node: SetNode, { outcome, vault, manifest }: BackupResult): Promise<string[]> {
-  const { components } = manifest.value;
-  if (outcome !== 'sealed' || !components.some(({ role }) => role === SEQUENCER)) return [];
-
-  const ends = await mapConcurrent(components, ({ end }) => readIfCited(vault, end, EndReceipt));
-  const receipts = new Map(ends.flatMap((end) => (end === undefined ? [] : [[end.component, end] as const])));
-  const problems = findRestartProblems(listBackedUpParts(manifest.value, receipts, getProtocol(node.protocol)));
-  return problems
-    .filter(({ kind }) => kind !== 'unread')
-    .map((problem) => `${describeRestartProblem(problem)}. ${adviseNextBackup(problem, 'the backup again')}`);
-}
-
 /** Lists the risks of a new set. Empty if an earlier run sealed the set, because that run reported them. */
-const listSetRisks = (node: SetNode, { outcome, manifest }: BackupResult): readonly string[] =>
-  outcome === 'sealed'
-    ? [
-        ...(getSetLedger(node.protocol).listSetRisks?.(node, manifest.value.facts) ?? []),
-        ...listUnreadDumps(manifest.value.facts),
-        ...listUnusedDumpJobs(manifest.value.facts),
-        ...listUnusedStandbys(manifest.value.facts),
-        ...listNotStoppedWarnings(manifest.value.facts),
-        ...listUnretainedSnapshots(manifest.value.facts).map((text) => `${text}. ${RETAIN_REMEDY}`),
-      ]
-    : [];
+async function listSetRisks(
+  ctx: Context,
+  node: SetNode,
+  { outcome, vault, manifest }: BackupResult,
+): Promise<string[]> {
+  if (outcome !== 'sealed') return [];
+
+  const { facts } = manifest.value;
+  const ledger = await loadBackupHooks(ctx.ledgers, node.protocol);
+  return [
+    ...(getSetLedger(node.protocol).listSetRisks?.(node, facts) ?? []),
+    ...listUnreadDumps(facts),
+    ...listUnusedDumpJobs(facts),
+    ...listUnusedStandbys(facts),
+    ...(ledger.listStopWarnings?.(facts) ?? []),
+    ...listUnretainedSnapshots(facts).map((text) => `${text}. ${RETAIN_REMEDY}`),
+    ...((await ledger.listRestartWarnings?.(node, vault, manifest.value)) ?? []),
+  ];
+}
 
 /** Every backup repeats these warnings until a person accepts the rollback. */
 async function listRollbackWarnings({ vault, manifest }: BackupResult): Promise<string[]> {

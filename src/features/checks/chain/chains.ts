@@ -11,7 +11,6 @@ import {
 import { LedgerholdError, tryRead } from '#core/errors.ts';
 import { formatSetId } from '#core/names.ts';
 import { addSubject } from '#core/text/subject.ts';
-import { checkGenesis } from '#ledgers/ethereum/checks/genesis.ts';
 import type { ChainNode } from '#protocols/ethereum/nodes/chain-node.ts';
 import { BlockMissing, HistoryPruned } from '#protocols/ethereum/nodes/errors.ts';
 import { createSource } from '#protocols/ethereum/nodes/open-chain-source.ts';
@@ -20,6 +19,7 @@ import { type FoundEnd, findCanonicalEnd, RECONNECT_REMEDY } from '#vault/chain/
 import { describeDissentingValidators } from '../../backup/chain/run-warnings.ts';
 import { openChainClients } from '../../backup/chain/source.ts';
 import type { Check, CheckContext } from '../check.ts';
+import { loadCheckHooks } from '../ledger.ts';
 import { askInTime, toFailingNode } from './node-answers.ts';
 
 /** Checks that a chain's nodes share a genesis and agree, and that the monitor has the blocks for the next run. */
@@ -77,7 +77,8 @@ async function checkChain(ctx: CheckContext, node: EthereumNode): Promise<CheckF
   await addFindings(async () => [
     await checkMonitorHasNeededBlocks(name, monitor, (found?.base?.number ?? -1) + 1, height, signal),
   ]);
-  await addFindings(() => checkGenesis(ctx, node, monitor));
+  const ledger = await loadCheckHooks(ctx.ledgers, node.protocol);
+  await addFindings(async () => (await ledger.checkChain?.(ctx, node, monitor)) ?? []);
   return findings;
 }
 

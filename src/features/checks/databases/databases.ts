@@ -24,7 +24,6 @@ import { listUnreadableObjects } from '#io/postgres/sessions/unreadable.ts';
 import type { ToolOptions } from '#io/postgres/tools.ts';
 import { assertStanzaFitsServer } from '#io/postgres/wal/repository.ts';
 import { CONFIRM_WAL } from '#io/volumes/preflight.ts';
-import { checkOtherDatabases } from '#ledgers/canton/checks/other-databases.ts';
 import { createValidatingPositionReader } from '#protocols/readers/position-reader.ts';
 import { getSetLedger } from '#protocols/registry.ts';
 import { formatVolumeLocation } from '#protocols/schema/volumes.ts';
@@ -39,6 +38,7 @@ import { getDatabaseVolumes } from '../../shared/inventory/node-snapshots.ts';
 import { getDatabaseRepositories } from '../../shared/inventory/pgbackrest.ts';
 import type { PreparedNode } from '../../shared/nodes.ts';
 import type { Check, CheckContext } from '../check.ts';
+import { loadCheckHooks } from '../ledger.ts';
 import { checkDumpStandbys } from './dump-standbys.ts';
 import { checkSharedServers } from './shared-servers.ts';
 import { checkRemoteTlsVerification } from './tls.ts';
@@ -68,8 +68,9 @@ export const databasesCheck: Check = {
         return slow === undefined ? [] : [toWarnFinding('DUMP_SLOW', slow.text, slow.remedy)];
       };
       findings.push(...(await checkUnlessUnread('the speed of the newest dumps', checkSpeed)));
+      const ledger = await loadCheckHooks(ctx.ledgers, prepared.node.protocol);
       // A server that cannot be reached has its finding already.
-      const others = await catchErrorAsFinding(() => checkOtherDatabases(ctx, prepared));
+      const others = await catchErrorAsFinding(async () => (await ledger.checkServers?.(ctx, prepared)) ?? []);
       findings.push(...others.filter(({ level }) => level === 'warn'));
       findings.push(...(await catchErrorAsFinding(() => checkSharedServers(ctx, prepared, readable))));
     }

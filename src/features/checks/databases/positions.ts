@@ -11,7 +11,6 @@ import { buildReaderSourceLinks, type Part } from '#core/restore/fit.ts';
 import type { ComponentReading, Counter } from '#core/sets/positions.ts';
 import { describeReadersBehindPruning, evaluateInvariants, getReadingIfKnown } from '#core/sets/positions.ts';
 import { NoSuchDatabase } from '#io/postgres/errors.ts';
-import { checkSequencerBlocks } from '#ledgers/canton/checks/sequencer-blocks.ts';
 import type { Protocol } from '#protocols/protocol.ts';
 import type { SetNode } from '#protocols/schema/node-schema.ts';
 import { describeConflictWithAllSources } from '#vault/checks/fit.ts';
@@ -23,7 +22,8 @@ import {
 } from '../../restore/survey/parts.ts';
 import { openLiveDatabases } from '../../shared/databases/database-readers.ts';
 import { formatComparison } from '../../shared/format.ts';
-import type { Check } from '../check.ts';
+import { loadHooksOfAll } from '../../shared/ledger-table.ts';
+import type { Check, CheckContext } from '../check.ts';
 
 /** Compares the positions of the running databases, within and across nodes. A forked node does not notice it itself. */
 export const positionsCheck: Check = {
@@ -56,10 +56,19 @@ export const positionsCheck: Check = {
     return [
       ...withinNodes,
       ...checkAcrossNodes(configured, live, ctx.setNodes),
-      ...(await checkSequencerBlocks(ctx, live)),
+      ...(await checkLedgerForks(ctx, live)),
     ];
   },
 };
+
+async function checkLedgerForks(ctx: CheckContext, live: ReadonlyMap<string, LivePosition>): Promise<CheckFinding[]> {
+  const protocols = ctx.setNodes.map(({ protocol }) => protocol);
+
+  const findings: CheckFinding[] = [];
+  for (const ledger of await loadHooksOfAll(ctx.ledgers, 'checks', protocols))
+    findings.push(...((await ledger.checkForks?.(ctx, live)) ?? []));
+  return findings;
+}
 
 /** `doctor` has the cause from its check of the databases, so this adds no exit code. `choice`: what to recover. */
 function toUnreadFinding(id: string, choice: string, error: LedgerholdError | undefined): CheckFinding {

@@ -1,16 +1,12 @@
 import { isSetNode } from '#config/order.ts';
 import { type CheckFinding, toUnreadDatabaseFinding, toUnreadFinding } from '#core/checks/results.ts';
 import { ignoreError, LedgerholdError, readOrElse, tryRead } from '#core/errors.ts';
-import type { Commitments } from '#core/sets/commitments.ts';
+import { COMMITTING_ROLE, type Commitments } from '#core/sets/commitments.ts';
 import { type LedgerCopy } from '#core/sets/ledger-copies.ts';
 import { createCache } from '#io/async/cache.ts';
 import { mapConcurrent } from '#io/async/map-concurrent.ts';
 import { CheckTimedOut, withTimeLimit } from '#io/async/time-limit.ts';
 import { parseConnection } from '#io/postgres/connection.ts';
-import { readReplicaCopy } from '#ledgers/lightning/replication/use-cases/replica-copy.ts';
-import { readStandbyCopy } from '#ledgers/lightning/replication/wallet/copy.ts';
-import { SCHEMA_ROLES } from '#protocols/canton/schema-reads.ts';
-import { LightningSilent } from '#protocols/lightning/errors.ts';
 import { getSetLedger } from '#protocols/registry.ts';
 import type { SetNode } from '#protocols/schema/node-schema.ts';
 import { ignoreAbsentNode } from '#protocols/shared/answers.ts';
@@ -26,7 +22,7 @@ import { openLiveDatabases } from '../../shared/databases/database-readers.ts';
 import { createNodePorts } from '../../shared/ledgers/ledger-ports.ts';
 import { omitNotStarted } from '../../shared/ledgers/successors.ts';
 import { type PreparedNode, prepareSetNode } from '../../shared/nodes.ts';
-import { readLiveCommitments } from './counterparties.ts';
+import { loadCheckHooks } from '../ledger.ts';
 import { askLiveDatabases, type LiveAnswers } from './live-answers.ts';
 
 /** What several checks ask of the running nodes. Each answer has a time limit, and is shared. */
@@ -39,7 +35,7 @@ export interface LiveNodes {
   readonly readPositionErrors: () => Promise<ReadonlyMap<string, LedgerholdError>>;
   /** The ACS commitments of the participants that answer, by component. */
   readonly readCommitments: (node: SetNode) => Promise<ReadonlyMap<string, Commitments>>;
-  /** What a backup would note now about the Canton databases that answer, by component. */
+  /** What a backup would note now about the databases that answer, by component. */
   readonly readNotes: (node: SetNode) => Promise<ReadonlyMap<string, ComponentNotes>>;
   /** The findings about the reads of commitments, notes or copies that have failed. */
   readonly listUnread: (node: SetNode, fact: LiveFact) => Promise<CheckFinding[]>;
@@ -68,9 +64,9 @@ export function openLiveNodes(ctx: Context, timeoutSeconds: number): LiveNodes {
       readLiveCommitments(ctx, node, prepare, timeoutSeconds),
     );
   const readNotes = (node: SetNode) =>
-    cache.read<LiveAnswers<ComponentNotes>>(`notes ${node.name}`, REUSE_LONG, () =>
+    cache.read<LiveAnswers<ComponentNotes>>(`notes ${node.name}`, REUSE_LONG, async () =>
       askLiveDatabases(ctx, node, {
-        roles: SCHEMA_ROLES,
+        roles: (await loadCheckHooks(ctx.ledgers, node.protocol)).notedRoles ?? [],
         ask: async (database, role) => ({ role, notes: await database.readNotes() }),
         prepare,
         seconds: timeoutSeconds,
@@ -98,6 +94,15 @@ export function openLiveNodes(ctx: Context, timeoutSeconds: number): LiveNodes {
   };
 }
 
+/** The commitments of a node's participants that answer, by component. */
+export const readLiveCommitments = (
+  ctx: Context,
+  node: SetNode,
+  prepare: (node: SetNode) => Promise<PreparedNode>,
+  seconds?: number,
+): Promise<LiveAnswers<Commitments>> =>
+  askLiveDatabases(ctx, node, { roles: [COMMITTING_ROLE], ask: (each) => each.readCommitments(), prepare, seconds });
+
 /** These queries read whole tables. A mismatch counts only after hours, and a schema rarely changes. */
 const REUSE_LONG = {
   maxAgeMs: ({ failures }: LiveAnswers<unknown>) => {
@@ -124,25 +129,17 @@ interface LiveCopies {
 
 async function readLiveCopies(ctx: Context, node: SetNode, timeoutSeconds: number): Promise<LiveCopies> {
   const ledger = getSetLedger(node.protocol);
+  const hooks = await loadCheckHooks(ctx.ledgers, node.protocol);
   const others = ctx.config.nodes.filter(isSetNode).filter(({ protocol }) => protocol === node.protocol);
   const seconds = Math.min(timeoutSeconds, COPIES_TIMEOUT_SECONDS);
   const now = () => ctx.clock.now();
   const askNode = async (signal: AbortSignal) => ledger.readCopies?.(node, createNodePorts(ctx, now, signal), others);
-  const folder = ledger.getReplicationFolder?.(node);
-  const [read, replica] = await Promise.all([
-    tryRead(() => ignoreAbsentNode(withTimeLimit(seconds, ctx.signal, askNode)).catch(ignoreError(LightningSilent))),
-    folder === undefined ? undefined : readReplicaCopy(folder, now(), seconds),
-  ]);
-  const { failure } = read;
-  const copies = (read.failure === undefined ? read.value : undefined) ?? [];
+  const ignoreSilence = ignoreError(...(ledger.silenceErrors ?? []));
 
-  if (folder !== undefined && copies.some(({ isExternal }) => isExternal)) {
-    const standby = await readStandbyCopy(folder, ctx.childEnv, ctx.signal);
-    return { copies: standby === undefined ? copies : [standby], failure };
-  }
-  // A replica does not know that its node runs without the plugin.
-  const isNodeRight = replica === undefined || copies.some(({ state }) => state === 'missing');
-  return { copies: isNodeRight ? copies : [replica], failure };
+  const reading = tryRead(() => ignoreAbsentNode(withTimeLimit(seconds, ctx.signal, askNode)).catch(ignoreSilence));
+  const named = reading.then((read) => (read.failure === undefined ? read.value : undefined) ?? []);
+  const copies = await (hooks.readCopies?.(ctx, node, named, seconds) ?? named);
+  return { copies, failure: (await reading).failure };
 }
 
 /** Few, for servers with few connections. */

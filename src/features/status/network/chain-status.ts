@@ -7,10 +7,10 @@ import type { Assessment } from '#core/checks/findings.ts';
 import { ignoreError } from '#core/errors.ts';
 import { getAgeSeconds } from '#core/time/age.ts';
 import { ColdObject } from '#core/vault.ts';
-import { readCurrentRecoveryTime } from '#ledgers/ethereum/restore/recovery-time.ts';
 import { findNewestGenesisKey } from '#vault/chain/genesis.ts';
 import { readStoredOrDefaultSettings } from '#vault/chain/settings.ts';
 import type { ChainBackupStatus } from '../../backup/chain/status.ts';
+import { loadCheckHooks } from '../../checks/ledger.ts';
 import type { VaultReads } from '../../checks/vault-reads.ts';
 import type { VaultContext } from '../../shared/context.ts';
 import { getNodeAnswer, type NodeAnswer } from './answer.ts';
@@ -41,13 +41,14 @@ export async function readChainStatus(
   const stored = await reads.readChainStatus(node.name);
   const { last, recoveryPoint } = stored;
   const schedule = { enabled: settings.enabled, everySeconds: getChainIntervalSeconds(settings) };
+  const ledger = await loadCheckHooks(ctx.ledgers, node.protocol);
   return {
     ...stored,
     ...schedule,
     ...getNodeAnswer(assessment, stored),
-    recoveryTime: await readCurrentRecoveryTime(ctx, node, reads.readChainState(node.name)).catch(
-      ignoreError(ColdObject),
-    ),
+    recoveryTime: await ledger
+      .readRecoveryTime?.(ctx, node, reads.readChainState(node.name))
+      .catch(ignoreError(ColdObject)),
     storesState: node.restore?.storeState === true,
     lacksGenesis: (await findNewestGenesisKey(vault, node.name)) === undefined,
     unfinished: last !== undefined && hasReachedFilesPerRunLimit(last.value),

@@ -2,6 +2,8 @@ import { addAbortListener } from 'node:events';
 import { getLayout } from '#config/sections/layout.ts';
 import { catchLedgerholdError, runBestEffort } from '#core/errors.ts';
 import { type ComponentReading, evaluateInvariants, getReadingIfKnown } from '#core/sets/positions.ts';
+import type { PairedDumps } from '#features/backup/capture/database-hooks.ts';
+import { type DumpSession, openDumpSession, type SnapshotPorts } from '#features/backup/capture/dump-session.ts';
 import type { PreparedNode } from '#features/shared/nodes.ts';
 import type { PostgresSource } from '#io/postgres/connection.ts';
 import type { OpenedSnapshot } from '#io/postgres/dumps/dump.ts';
@@ -9,21 +11,7 @@ import { listPairedDumps, listSequencersBesidePairs } from '#protocols/canton/or
 import { chooseMoment } from '#protocols/canton/orderer/moment.ts';
 import { hasPeersByDefault } from '#protocols/canton/orderer/outlook.ts';
 import { createValidatingPositionReader } from '#protocols/readers/position-reader.ts';
-import { type DumpSession, openDumpSession, type SnapshotPorts, toMomentPorts } from './startable-snapshot.ts';
-
-/**
- * Takes the snapshots of an orderer and of its sequencer together, as soon as the members have theirs. The dumps keep
- * their waves, so the sequencer's snapshot stays open until its own wave begins. The node's other sequencers get
- * their snapshots at the same time.
- */
-export interface PairedDumps {
-  /** Called when a component's state is fixed, and again if its dump starts anew. */
-  noteState(state: ComponentReading): void;
-  /** Whether the component's dump will have a snapshot of a pair, if it starts now. */
-  isPaired(component: string): boolean;
-  /** Undefined if the component has no snapshot of a pair, and must open its own. */
-  openSnapshot(component: string, ports: SnapshotPorts): Promise<OpenedSnapshot | undefined>;
-}
+import { toMomentPorts } from './startable-snapshot.ts';
 
 type Pair = ReturnType<typeof listPairedDumps>[number];
 type Part = Pair['orderer'];
@@ -38,6 +26,11 @@ interface HeldSnapshot {
 
 const MEMBER_ROLES = ['participant', 'mediator'];
 
+/**
+ * Takes the snapshots of an orderer and of its sequencer together, as soon as the members have theirs. The dumps keep
+ * their waves, so the sequencer's snapshot stays open until its own wave begins. The node's other sequencers get
+ * their snapshots at the same time.
+ */
 export function createPairedDumps(prepared: PreparedNode): PairedDumps {
   const layout = getLayout(prepared.node);
   const pairs = listPairedDumps(layout);

@@ -1,6 +1,7 @@
 import { isSetNode } from '#config/order.ts';
 import { ignoreError } from '#core/errors.ts';
 import { defineCaptureFailure } from '#core/sets/receipts.ts';
+import type { StopRisk } from '#features/backup/ledger.ts';
 import { openDatabase, type ReaderContext } from '#features/shared/databases/database-readers.ts';
 import { DatabaseUnseen } from '#features/shared/logins/database-access.ts';
 import { type PreparedNode, prepareSetNode } from '#features/shared/nodes.ts';
@@ -12,7 +13,7 @@ import { parseRestartNotes } from '#protocols/canton/orderer/state.ts';
 import { AWAITS_SUCCESSOR_NOTE } from '#protocols/canton/upgrade-window.ts';
 
 /** The note of each dump for which `quiesce` did not stop the node. It names the component at risk. */
-export const NOT_STOPPED_NOTE = 'notStopped';
+const NOT_STOPPED_NOTE = 'notStopped';
 
 const describeRisk = (component: string): string =>
   `${component} has had no topology change since the synchronizer’s upgrade, so it might not start again after a stop`;
@@ -22,12 +23,18 @@ export const CannotStop = defineCaptureFailure('CannotStop', 'refused', (compone
   `${ALLOCATE_PARTY}, and run the backup again. Before the upgrade time, take the successor out of the config and out of what \`quiesce.stop\` stops.`,
 ]);
 
+export async function findStopRisk(ctx: ReaderContext, started: PreparedNode): Promise<StopRisk | undefined> {
+  const component = await findUnstoppableComponent(ctx, started);
+  if (component === undefined) return undefined;
+  return { notes: { [NOT_STOPPED_NOTE]: component }, refusal: new CannotStop(component) };
+}
+
 /**
  * Finds a component that a stop could leave in a state from which it never starts. A stop takes seconds, so no moment
  * can be chosen for it. The stop command may also reach a successor that backups still leave out. Rejects if a database
  * is there but cannot be read, so that the node is not stopped.
  */
-export async function findUnstoppableComponent(ctx: ReaderContext, started: PreparedNode): Promise<string | undefined> {
+async function findUnstoppableComponent(ctx: ReaderContext, started: PreparedNode): Promise<string | undefined> {
   const configured = ctx.config.nodes.filter(isSetNode).find(({ name }) => name === started.node.name);
   const prepared = started.notStarted && configured ? await prepareSetNode(ctx, configured) : started;
 

@@ -1,19 +1,25 @@
+import type { AnyNode } from '#config/nodes.ts';
+import { isSetNode } from '#config/order.ts';
 import { type CheckFinding, checkUnlessUnread, toWarnFinding } from '#core/checks/results.ts';
 import { COMPARED_IDENTITY } from '#core/restore/notes/databases.ts';
 import { RESTORED_APP_OFFSET } from '#core/restore/notes/ledgers.ts';
 import { openNotes, type RunNotes } from '#core/restore/notes/notes.ts';
 import { getReadingIfKnown } from '#core/sets/positions.ts';
-import type { Check, CheckContext } from '#features/checks/check.ts';
+import type { CheckContext } from '#features/checks/check.ts';
+import { isReadLive } from '#features/checks/conditions.ts';
+import type { LedgerCheck } from '#features/checks/ledger.ts';
 import { openLiveDatabases } from '#features/shared/databases/database-readers.ts';
 import type { PreparedNode } from '#features/shared/nodes.ts';
 import { memoizeFirstCall } from '#io/async/memoize.ts';
-import { findOffset, getOffsetToReach, groupAppsByParticipant } from '#protocols/canton/ingestion.ts';
+import { findOffset, getOffsetToReach, groupAppsByParticipant, isAppRole } from '#protocols/canton/ingestion.ts';
 import { findLastRecovery } from '#vault/checks/recoveries.ts';
 
+export const hasApp = (node: AnyNode): boolean =>
+  isSetNode(node) && Object.entries(node.components).some(([name, { role = name }]) => isAppRole(role));
+
 /** Warns of an app that has read nothing since its node was recovered. Such an app still calls itself ready. */
-export const appsCheck: Check = {
-  id: 'apps',
-  title: 'apps after a recovery',
+export const appsCheck: LedgerCheck = {
+  forEach: (node) => isReadLive(node) && hasApp(node),
   run: async (ctx) => (await Promise.all(ctx.nodes.map((node) => checkApps(ctx, node)))).flat(),
 };
 

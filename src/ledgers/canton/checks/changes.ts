@@ -7,7 +7,9 @@ import {
   findChanges,
   getBackupInventory,
 } from '#core/rotation/inventory.ts';
-import type { Check, CheckContext } from '#features/checks/check.ts';
+import type { CheckContext } from '#features/checks/check.ts';
+import { comparesPositions, isReadLive } from '#features/checks/conditions.ts';
+import type { LedgerCheck } from '#features/checks/ledger.ts';
 import { queryLiveInventories } from '#features/restore/survey/inventories.ts';
 import { openLiveDatabases } from '#features/shared/databases/database-readers.ts';
 import type { PreparedNode } from '#features/shared/nodes.ts';
@@ -15,9 +17,8 @@ import { getBackupSynchronizers } from '#protocols/canton/synchronizers.ts';
 import { describeSynchronizerUpgradeSinceSet } from '#protocols/canton/upgrades.ts';
 
 /** Compares the keys and packages of a running Canton node with its newest backup. No synchronizer has a copy of them. */
-export const changesCheck: Check = {
-  id: 'changes',
-  title: 'keys and packages',
+export const changesCheck: LedgerCheck = {
+  forEach: (node) => isReadLive(node) && comparesPositions(node),
   run: async (ctx) =>
     (await Promise.all(ctx.nodes.flatMap((node) => [checkNode(ctx, node), checkSynchronizers(ctx, node)]))).flat(),
 };

@@ -1,3 +1,14 @@
 import type { ChecksLedger } from '#features/checks/ledger.ts';
+import { SCHEMA_ROLES } from '#protocols/canton/schema-reads.ts';
+import { appsCheck } from './apps.ts';
+import { changesCheck } from './changes.ts';
+import { checkOtherDatabases } from './other-databases.ts';
+import { pruningCheck } from './pruning.ts';
+import { checkSequencerBlocks } from './sequencer-blocks.ts';
 
-export const cantonChecks: ChecksLedger = {};
+export const cantonChecks: ChecksLedger = {
+  checks: { changes: changesCheck, apps: appsCheck, pruning: pruningCheck },
+  notedRoles: SCHEMA_ROLES,
+  checkServers: checkOtherDatabases,
+  checkForks: checkSequencerBlocks,
+};

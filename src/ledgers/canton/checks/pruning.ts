@@ -1,16 +1,17 @@
 import { type CheckFinding, toUnreadFinding, toWarnFinding } from '#core/checks/results.ts';
 import { tryRead } from '#core/errors.ts';
-import type { Check, CheckContext } from '#features/checks/check.ts';
+import type { CheckContext } from '#features/checks/check.ts';
+import { hasLogin, hasNode } from '#features/checks/conditions.ts';
+import type { LedgerCheck } from '#features/checks/ledger.ts';
 import { openLiveDatabases } from '#features/shared/databases/database-readers.ts';
 import { mapConcurrent } from '#io/async/map-concurrent.ts';
 import { formatSetSchedule, listParticipants } from '#protocols/canton/ingestion.ts';
 import { type NodeSuspension, openSuspensions } from '#vault/sets/suspensions.ts';
+import { hasApp } from './apps.ts';
 
 /** Warns of a participant whose pruning a recovery has suspended, until it has a schedule again. */
-export const pruningCheck: Check = {
-  id: 'pruning',
-  title: 'pruning after a recovery',
-  reportsOnNodes: true,
+export const pruningCheck: LedgerCheck = {
+  appliesTo: hasNode((node) => hasLogin(node) && hasApp(node)),
   async run(ctx) {
     const findSuspension = openSuspensions(ctx.vault);
     const participants = ctx.setNodes.flatMap((node) =>

@@ -1,16 +1,17 @@
 import type { EthereumNode } from '#config/nodes.ts';
+import { isChainNode } from '#config/order.ts';
 import { describeRecoveryTime, isRecoverySlow, OPTIONS_STEP } from '#core/chain/recovery-time.ts';
 import { advise, DEPLOY, type Remedy, setting } from '#core/checks/remedy.ts';
 import { type CheckFinding, toWarnFinding } from '#core/checks/results.ts';
-import type { Check, CheckContext } from '#features/checks/check.ts';
+import type { CheckContext } from '#features/checks/check.ts';
+import type { LedgerCheck } from '#features/checks/ledger.ts';
 import { resolveTrustedKeys } from '#vault/logs/trust.ts';
 import { readNewestDrillIfTrusted } from '#vault/sets/drills.ts';
 import { readCurrentRecoveryTime } from '../restore/recovery-time.ts';
 
 /** A chain's backup can be whole and fresh, and still take weeks to import. */
-export const recoveryTimeCheck: Check = {
-  id: 'recovery-time',
-  title: 'recovery time',
+export const recoveryTimeCheck: LedgerCheck = {
+  forEach: isChainNode,
   run: async (ctx) => {
     const findings: CheckFinding[] = [];
     for (const node of ctx.chains) {

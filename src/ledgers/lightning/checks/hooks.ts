@@ -1,3 +1,8 @@
 import type { ChecksLedger } from '#features/checks/ledger.ts';
+import { readChannelCopies } from './copies.ts';
+import { replicasCheck } from './replicas.ts';
 
-export const lightningChecks: ChecksLedger = {};
+export const lightningChecks: ChecksLedger = {
+  checks: { 'lightning-replica': { ...replicasCheck, forEach: ({ protocol }) => protocol === 'lightning' } },
+  readCopies: readChannelCopies,
+};

@@ -1,15 +1,9 @@
+import type { Layout } from '#core/sets/layout.ts';
 import type { Reader } from '#core/sets/positions.ts';
 import { findSharedSnapshot, type Ordering, sortIntoWaves } from '#core/sets/waves.ts';
 import { cantonOrdering } from '../ordering.ts';
 import { NO_TOPOLOGY_CHANGE, ORDERER_GUIDE, SAFE_LAYOUTS } from './messages.ts';
 import { listOrdererPairs, listSplitPairs } from './pairs.ts';
-
-/** How the databases of a node are captured. */
-export interface Layout {
-  readonly components: readonly Reader[];
-  /** By component: the RDS instance, volume or pgBackRest stanza whose one backup has it. Dumps have none. */
-  readonly servers: ReadonlyMap<string, string>;
-}
 
 /**
  * One backup of a server has an orderer and its sequencer at one moment, so it must wait for the sequencer's members.

@@ -1,5 +1,6 @@
 import { getUnsafeAuthWarning } from '#io/http/oauth.ts';
 import type { SetLedger } from '../../contracts/ledger.ts';
+import { listMutedCounterparties } from '../counterparties.ts';
 import { listReadinessWarnings } from './app-status.ts';
 import { createIdentitiesComponent } from './captures.ts';
 import { identitiesCheck, readinessCheck, scanCheck } from './checks.ts';
@@ -21,6 +22,7 @@ export const spliceCommon = {
     const warning = identities.keptElsewhere === undefined ? getUnsafeAuthWarning(identities.auth) : undefined;
     return warning === undefined ? [] : [warning];
   },
+  listMutedCounterparties,
   listSetRisks: ({ name }, facts) => listReadinessWarnings(name, facts),
   listMissingFacts: listUnavailableFacts,
   describeNetworkUpgrade: async ({ scan }, { facts }, { http, signal }) =>

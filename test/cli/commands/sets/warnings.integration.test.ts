@@ -4,12 +4,13 @@ import { describe, expect, test } from '@jest/globals';
 import { listNodeConfigRisks } from '#features/backup/warnings.ts';
 import type { CheckContext } from '#features/checks/check.ts';
 import { ledgerChecks } from '#features/checks/nodes/ledgers.ts';
-import type { LoadedConfig } from '#features/shared/config.ts';
+import type { Context } from '#features/shared/context.ts';
 import type { PreparedNode } from '#features/shared/nodes.ts';
+import { LEDGERS } from '#ledgers/table.ts';
 import { MemoryVault } from '#test/fakes/memory-vault.ts';
 import { serve } from '#test/support/loopback.ts';
 
-const loaded = (config: object) => ({ config, path: (name: string) => name }) as unknown as LoadedConfig;
+const loaded = (config: object) => ({ config, ledgers: LEDGERS, path: (name: string) => name }) as unknown as Context;
 const nodeAt = (host: string) =>
   ({
     node: { protocol: 'canton', components: {} },

@@ -1,6 +1,7 @@
 import { expect, test } from '@jest/globals';
 import type { CheckContext } from '#features/checks/check.ts';
 import { machineCheck } from '#features/checks/machine/machine.ts';
+import { LEDGERS } from '#ledgers/table.ts';
 
 test('doctor reports a risk once, listing all affected nodes', async () => {
   const nodeNamed = (name: string, host: string) => ({
@@ -11,6 +12,7 @@ test('doctor reports a risk once, listing all affected nodes', async () => {
   });
   const context = {
     config: { vault: { folder: '/tmp' }, encryption: 'none', timeZone: 'UTC' },
+    ledgers: LEDGERS,
     path: (name: string) => name,
     nodes: [nodeNamed('one', 'localhost'), nodeNamed('away', '192.0.2.8'), nodeNamed('two', 'localhost')],
     clock: { now: () => new Date('2026-11-01T00:00:00Z') },

@@ -1,20 +1,11 @@
 import { isSetNode } from '#config/order.ts';
-import { COMMITTING_ROLE, type Commitments, type CounterpartyCounts } from '#core/sets/commitments.ts';
-import type { SetNode } from '#protocols/schema/node-schema.ts';
+import { COMMITTING_ROLE, type CounterpartyCounts } from '#core/sets/commitments.ts';
+import { listComponentsWithRoles } from '#features/checks/nodes/live-answers.ts';
+import { readLiveCommitments } from '#features/checks/nodes/live-nodes.ts';
+import type { Context } from '#features/shared/context.ts';
+import { prepareSetNode } from '#features/shared/nodes.ts';
 import { countAnswers, findRestartTime } from '#vault/checks/counterparties.ts';
 import { readRestoreLog } from '#vault/sets/backup-guard.ts';
-import type { Context } from '../../shared/context.ts';
-import { type PreparedNode, prepareSetNode } from '../../shared/nodes.ts';
-import { askLiveDatabases, type LiveAnswers, listComponentsWithRoles } from './live-answers.ts';
-
-/** The commitments of a node's participants that answer, by component. */
-export const readLiveCommitments = (
-  ctx: Context,
-  node: SetNode,
-  prepare: (node: SetNode) => Promise<PreparedNode>,
-  seconds?: number,
-): Promise<LiveAnswers<Commitments>> =>
-  askLiveDatabases(ctx, node, { roles: [COMMITTING_ROLE], ask: (each) => each.readCommitments(), prepare, seconds });
 
 /** For each of these nodes that was restored and has a participant. Without counts, its commitments are not checked. */
 export async function countRestoredCounterparties(

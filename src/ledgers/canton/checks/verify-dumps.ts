@@ -1,24 +1,20 @@
 import { LedgerholdError } from '#core/errors.ts';
 import type { Reading } from '#core/sets/positions.ts';
+import type { BaseContext } from '#features/shared/context.ts';
+import { toErrorCode } from '#features/shared/errors/error-code.ts';
+import {
+  checkDumpsRestorableTogether,
+  createUnknownLevelFinding,
+  type DumpedNode,
+  type DumpFinding,
+  type DumpsResult,
+} from '#features/verify/check-dumps.ts';
 import { mapConcurrent } from '#io/async/map-concurrent.ts';
 import { summarizeDumpFile } from '#io/postgres/dumps/dump-file.ts';
 import type { DumpSummaryAndFacts } from '#io/postgres/dumps/reading.ts';
 import { canton } from '#protocols/canton/canton.ts';
 import { splice } from '#protocols/canton/splice/splice.ts';
 import type { Protocol } from '#protocols/protocol.ts';
-import type { BaseContext } from '../shared/context.ts';
-import { toErrorCode } from '../shared/errors/error-code.ts';
-import {
-  checkDumpsRestorableTogether,
-  createUnknownLevelFinding,
-  type DumpedNode,
-  type DumpFinding,
-  type DumpsVerdict,
-} from './check-dumps.ts';
-
-export interface DumpsResult extends DumpsVerdict {
-  readonly nodes: readonly DumpedNode[];
-}
 
 /** Each file is decompressed in a thread of its own. */
 const FILE_CONCURRENCY = 4;

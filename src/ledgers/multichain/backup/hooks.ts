@@ -1,3 +1,0 @@
-import type { BackupLedger } from '#features/backup/ledger.ts';
-
-export const multichainBackup: BackupLedger = {};

@@ -1,3 +1,0 @@
-import type { ChecksLedger } from '#features/checks/ledger.ts';
-
-export const multichainChecks: ChecksLedger = {};
