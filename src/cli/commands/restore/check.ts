@@ -1,6 +1,6 @@
 import type { Command } from 'commander';
 import { Sha256 } from '#core/names.ts';
-import { countRestoredCounterparties } from '#features/checks/nodes/counterparties.ts';
+import { countRestoredCounterparties } from '#ledgers/canton/checks/counterparties.ts';
 import { ChainCheckJson } from '#features/restore/contracts/chain.ts';
 import { isOwnPlan, loadOwnRestore } from '#features/restore/ledgers/own-restore.ts';
 import { RestoreCheckJson, toRestoreCheckJson } from '#features/restore/run/check-json.ts';
