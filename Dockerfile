@@ -7,7 +7,7 @@ FROM node:26-trixie-slim AS default
 FROM ${BASE} AS build
 WORKDIR /opt/ledgerhold
 COPY package.json package-lock.json ./
-# No package needs its install script here, and one of them would download a second Node.js.
+# No package needs its install script here, and our own need the sources.
 RUN npm ci --ignore-scripts --no-audit --no-fund
 COPY . .
 RUN node scripts/build.ts && chmod 755 dist/ledgerhold.js

@@ -1,11 +1,11 @@
 version: 2
 updates:
   - package-ecosystem: npm
-    directories: ['/', '/site']
+    directories: ['/', '/site', '/scripts/archive']
     schedule: { interval: weekly }
     cooldown: { default-days: 7 }
     groups:
-      # The package `node` is the Node.js that a release ships.
+      # The package `node` in /scripts/archive is the Node.js that a release ships.
       node: { patterns: [node, '@types/node'] }
       aws: { patterns: ['@aws-sdk/*', '@smithy/*', 'aws-cdk*', constructs] }
       others: { update-types: [minor, patch] }

@@ -3,4 +3,4 @@
 # them, unless they are there. It uses our own command, as a user would.
 set -eu
 cd "$(dirname "$0")/.."
-exec node_modules/.bin/node dist/ledgerhold.js postgres install 14 15 16 17 18
+exec node dist/ledgerhold.js postgres install 14 15 16 17 18

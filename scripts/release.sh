@@ -58,7 +58,7 @@ stray=$(tar -tzf "$work/files/$name.tgz" | sed 's|^package/||' | grep -v '^dist/
 if $python; then
   echo 'Building the wheel' >&2
   sh scripts/install-python-tools.sh
-  node_modules/.bin/node scripts/build-wheel.ts "$work/files"
+  node scripts/build-wheel.ts "$work/files"
 fi
 
 # Writes a manifest and a lock file with the run-time packages and those development packages that $2 selects.
@@ -89,7 +89,7 @@ build_archive() {
   tar -xzf "$work/files/$name.tgz" --strip-components=1 -C "$home"
   select_packages "$home" optional
   (cd "$home" && $install --os linux --cpu "$arch" --libc glibc > /dev/null)
-  runtime="node-linux-$arch@$(node -p "require('./package.json').devDependencies.node")"
+  runtime="node-linux-$arch@$(node -p "require('./scripts/archive/package.json').dependencies.node")"
   tar -xzf "$work/$(cd "$work" && npm pack "$runtime" --prefer-offline --loglevel error)" --strip-components=1 -C "$home/node" \
     package/bin/node package/LICENSE
   for program in $(node -p "Object.keys(require('./package.json').bin).join(' ')"); do

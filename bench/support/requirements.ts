@@ -7,7 +7,7 @@ import { findVersitygw } from '#test/support/emulators/versitygw.ts';
 /** A program is missing, or a setting is wrong. Only the message is printed, and it says what to do. */
 export class CannotRun extends Error {}
 
-export const POSTGRES_REMEDY = 'run `npx node dist/ledgerhold.js postgres install 18`';
+export const POSTGRES_REMEDY = 'run `node dist/ledgerhold.js postgres install 18`';
 
 const CACHE = process.env['LEDGERHOLD_CACHE'] ?? join(homedir(), '.cache/ledgerhold');
 

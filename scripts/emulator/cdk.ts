@@ -1,6 +1,6 @@
 import { existsSync } from 'node:fs';
 import { readFile, writeFile } from 'node:fs/promises';
-import { delimiter, join } from 'node:path';
+import { delimiter, dirname, join } from 'node:path';
 import { runProgram } from '#io/process/program.ts';
 import { BIN, ROOT } from './emulator.ts';
 import type { Ministack } from './ministack.ts';
@@ -58,7 +58,7 @@ export async function prepareCdkApp(
   const environment = {
     ...emulatorEnv,
     ...env,
-    PATH: [BIN, process.env['PATH']].join(delimiter),
+    PATH: [BIN, dirname(process.execPath), process.env['PATH']].join(delimiter),
     // The CLI remembers accounts by access key there.
     HOME: home,
     TMPDIR: home,

@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { homedir, tmpdir } from 'node:os';
-import { delimiter, join } from 'node:path';
+import { delimiter, dirname, join } from 'node:path';
 import { wrapInStdinWatchdogShell } from '#io/process/keeper.ts';
 import { startProgram } from '#io/process/program.ts';
 import { reserveFreePorts } from '#io/process/supervised-program.ts';
@@ -49,7 +49,7 @@ export async function startEmulator({ python, args, env, ready, signal, ...given
   const home = await mkdtemp(join(tmpdir(), 'ledgerhold-emulator-'));
   const removeHome = () => rm(home, { recursive: true, force: true, maxRetries: 5 });
   // Its Lambdas must find Node 26.
-  const PATH = [BIN, process.env['PATH']].join(delimiter);
+  const PATH = [dirname(process.execPath), process.env['PATH']].join(delimiter);
   const environment = { PATH, HOME: home, TMPDIR: home, PYTHONDONTWRITEBYTECODE: '1' };
   try {
     Object.assign(environment, env(port, home));

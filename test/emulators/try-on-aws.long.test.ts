@@ -7,7 +7,7 @@ import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import { createS3Client } from '#aws/s3/client.ts';
 import { getSnapshotPrefix } from '#core/aws/deployed-names.ts';
 import { createDatabase } from '#scripts/emulator/rds.ts';
-import { BIN, describeWithEmulator } from '../support/emulators/emulator.ts';
+import { describeWithEmulator } from '../support/emulators/emulator.ts';
 import { ACCOUNT, type Ministack, REGION, startMinistack } from '../support/emulators/ministack.ts';
 
 const HERE = ['--account', ACCOUNT, '--region', REGION];
@@ -24,7 +24,7 @@ describeWithEmulator('ministack', 'the script that tests our assumptions about A
   const run = (args: string[], onFirstLine: (child: ChildProcess) => void = () => {}) =>
     new Promise<{ code: unknown; stdout: string; stderr: string }>((resolve) => {
       const env = { ...ministack.env, AWS_EC2_METADATA_DISABLED: 'true' };
-      const child = execFile(join(BIN, 'node'), [SCRIPT, ...args], { env }, (error, stdout, stderr) =>
+      const child = execFile(process.execPath, [SCRIPT, ...args], { env }, (error, stdout, stderr) =>
         resolve({ code: error?.code ?? 0, stdout, stderr }),
       );
       child.stdout?.once('data', () => onFirstLine(child));

@@ -41,6 +41,8 @@ test('a release has an npm tarball, an SBOM, a standalone archive and their chec
   );
   run('tar', '-xzf', `release/${archive}.tar.gz`, '-C', 'release');
   expect(run('env', 'PATH=', `release/${archive}/bin/ledgerhold`)).toContain(`${archive}/lib/ledgerhold/node/bin/node`);
+  const { node } = JSON.parse(String(read('scripts/archive/package.json'))).dependencies;
+  expect(run(`release/${archive}/lib/ledgerhold/node/bin/node`, '--version').trim()).toBe(`v${node}`);
   expect(String(read(`release/${archive}/lib/ledgerhold/node/LICENSE`))).toContain('Node.js is licensed');
   expect(run('tar', '-tf', `release/${name}.tgz`).split('\n')).toEqual(
     expect.arrayContaining(

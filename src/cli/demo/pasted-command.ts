@@ -20,20 +20,23 @@ export function createPasteFormat(
   const shellFolder = (env['npm_lifecycle_event'] === npmScript ? env['INIT_CWD'] : undefined) ?? cwd;
   const formatPath = (path: string) => quoteShellPath(relative(shellFolder, join(cwd, path)));
   const file = join(packageRoot, 'dist/ledgerhold.js');
-  const isThisProgram = (path: string | undefined) => path !== undefined && findRealPath(path) === findRealPath(file);
+  // npm adds these folders only while it runs.
+  const folders = (env['PATH'] ?? '').split(delimiter).filter((folder) => !folder.endsWith('node_modules/.bin'));
+  const findOnPath = (name: string) => folders.map((folder) => join(folder, name)).find(findRealPath);
+
   const findProgram = (): string => {
-    // A checkout brings the Node.js that it is tested on.
     const isInCheckout = !relative(packageRoot, shellFolder).startsWith('..');
-    if (isInCheckout && findRealPath(join(packageRoot, 'node_modules/.bin/node')))
-      return `npx node ${quoteShellPath(relative(shellFolder, file))}`;
-    // npm adds these folders only while it runs.
-    const folders = (env['PATH'] ?? '').split(delimiter).filter((folder) => !folder.endsWith('node_modules/.bin'));
-    if (isThisProgram(folders.map((folder) => join(folder, 'ledgerhold')).find(findRealPath))) return 'ledgerhold';
-    if (isThisProgram(join(shellFolder, 'node_modules/.bin/ledgerhold'))) return 'npx ledgerhold';
+    if (isInCheckout && isSameFile(findOnPath('node'), process.execPath))
+      return `node ${quoteShellPath(relative(shellFolder, file))}`;
+    if (isSameFile(findOnPath('ledgerhold'), file)) return 'ledgerhold';
+    if (isSameFile(join(shellFolder, 'node_modules/.bin/ledgerhold'), file)) return 'npx ledgerhold';
     return `${quoteShellPath(process.execPath)} ${quoteShellPath(file)}`;
   };
   return { program: findProgram(), formatPath };
 }
+
+const isSameFile = (path: string | undefined, other: string): boolean =>
+  path !== undefined && findRealPath(path) === findRealPath(other);
 
 function findRealPath(path: string): string | undefined {
   try {
