@@ -15,12 +15,12 @@ export const RESOLVE_OPTIONS = {
   logLevel: 'error',
 } satisfies BuildOptions;
 
-/** Options for a self-contained ES module. It also targets the previous Node release, as apps can choose a runtime. */
+/** Options for a self-contained ES module. It runs on `NODE_RUNTIME`, and in the tasks' images. */
 const ESM_BUNDLE_OPTIONS = {
   ...RESOLVE_OPTIONS,
   outExtension: { '.js': '.mjs' },
   absWorkingDir: ROOT,
-  target: 'node24',
+  target: 'node26',
   format: 'esm',
   // Libraries such as oauth4webapi name their errors after their classes.
   keepNames: true,

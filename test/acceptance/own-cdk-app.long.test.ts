@@ -37,7 +37,7 @@ export function stacksOf(config: string, app: App = new App()): Stack {
   Tags.of(stack).add('team', 'ledger');
   Aspects.of(stack).add({
     visit(node) {
-      if (node instanceof CfnFunction && node.handler === 'index.handler') node.runtime = 'nodejs24.x';
+      if (node instanceof CfnFunction && node.handler === 'index.handler') node.runtimeManagementConfig = { updateRuntimeOn: 'FunctionUpdate' };
     },
   });
   return stack;
@@ -159,7 +159,7 @@ describe('the project that `cdk init` writes, with the package as it is publishe
     expect(ours.filter((name) => readdirSync(join(out, name)).includes('settings.json'))).toHaveLength(8);
     for (const name of ours) expect(statSync(join(out, name, 'index.mjs')).size).toBeGreaterThan(1000);
     const functions = ofType('AWS::Lambda::Function').map(({ Properties }) => Properties);
-    expect(functions.filter(({ Runtime }) => Runtime === 'nodejs24.x').length).toBeGreaterThanOrEqual(ours.length);
+    expect(functions.filter((each) => 'RuntimeManagementConfig' in each).length).toBeGreaterThanOrEqual(ours.length);
     expect(functions.filter(({ VpcConfig }) => VpcConfig !== undefined)).toMatchObject([
       { VpcConfig: { SubnetIds: [{ Ref: expect.stringMatching(/^VpcIsolated/) }, expect.anything()] } },
     ]);
