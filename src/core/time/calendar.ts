@@ -1,5 +1,7 @@
 import { DAY_MS } from './day.ts';
 
+// This file uses `Intl`, because `Temporal` is an option of Node.js 26's build. Those of Homebrew and conda-forge lack it.
+
 /** A day of a calendar, counted from Monday 1 January 2001. Day 7 is the Monday after it. */
 type DayNumber = number;
 const MONDAY = Date.UTC(2001, 0, 1);
