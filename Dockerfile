@@ -1,5 +1,5 @@
 # The image of `ledgerhold`: docker build --tag ledgerhold .
-# BASE needs Debian's apt, Node.js 26 and npm.
+# BASE needs Debian's apt, Node.js 26.14 or later, and npm.
 ARG BASE=default
 # Debian 13 has kubectl 1.32, and Debian 12 only 1.20. Dependabot follows this line, but no variable.
 FROM node:26-trixie-slim AS default

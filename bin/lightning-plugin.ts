@@ -1,20 +1,12 @@
-import { readFileSync } from 'node:fs';
 import { setFlagsFromString } from 'node:v8';
 
-const { engines } = JSON.parse(readFileSync(new URL('../package.json', import.meta.url), 'utf8')) as {
-  readonly engines: { readonly node: string };
-};
-
-/** `localeCompare` could compare versions, but it loads megabytes of locale data. */
-function toNumber(version: string): number {
-  const [major = 0, minor = 0, patch = 0] = version.split('.').map((part) => Number.parseInt(part, 10));
-  return (major * 1000 + minor) * 1000 + patch;
-}
+/** Any release of this line will do, unlike for the command. If the plugin refuses to run, lightningd does not start. */
+const NODE_MAJOR = 26;
 
 // This file runs with the `node` on lightningd's PATH, which may differ from the `node` that runs `ledgerhold`.
-if (toNumber(process.versions.node) < toNumber(engines.node.replace('>=', ''))) {
+if (Number.parseInt(process.versions.node, 10) < NODE_MAJOR) {
   process.stderr.write(
-    `the Ledgerhold plugin needs Node.js ${engines.node}, and ${process.execPath} is ${process.versions.node}\n`,
+    `the Ledgerhold plugin needs Node.js >=${NODE_MAJOR}, and ${process.execPath} is ${process.versions.node}\n`,
   );
   process.exit(2);
 }

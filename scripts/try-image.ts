@@ -16,7 +16,7 @@ Builds the Dockerfile with buildah, and backs up and restores a toy validator wi
 renders from values-splice.yaml. They run by unshare and chroot, with their user, their volumes and a read-only root.
 Needs root, buildah, helm, and a PostgreSQL server for the validator.
 
---base      an image with Debian's apt, Node.js 26 and npm, such as docker.io/library/node:26-trixie-slim
+--base      an image with Debian's apt, Node.js 26.14 or later, and npm, such as docker.io/library/node:26-trixie-slim
 --postgres  the image's major versions, such as "15 16", with this machine's among them; default: the Dockerfile's`;
 
 const TAG = 'localhost/ledgerhold:try';

@@ -302,6 +302,13 @@ describe('lightning setup and check', () => {
     ]);
   });
 
+  test('the plugin starts on every Node.js 26, although the command needs a later one', async () => {
+    await setUp();
+    const first = `data:text/javascript,Object.defineProperty(process.versions,"node",{value:"26.0.0"})`;
+    writePlugin(`#!/bin/sh\nexec ${process.execPath} --import '${first}' ${PLUGIN}\n`);
+    expect((await run('check')).data['problems']).toEqual([]);
+  });
+
   test('`lightning check` verifies that the node’s secret key and its database belong together', async () => {
     await setUp();
     const secret = randomBytes(32);
