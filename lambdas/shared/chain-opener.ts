@@ -7,10 +7,7 @@ import { type ChainEnvironment, type DeployedChain, DeployedChains, type Deploye
 type Rpc = DeployedChain['monitor'];
 
 /** `CHAINS` is the step's chain settings as JSON. URLs stored in secrets are fetched when a chain is opened. */
-export function createChainOpener({
-  CHAINS,
-  DEFAULT_AGREEMENT,
-}: ChainEnvironment): (node: string) => Promise<ChainSource> {
+export function createChainOpener({ CHAINS }: ChainEnvironment): (node: string) => Promise<ChainSource> {
   const chains = DeployedChains.parse(JSON.parse(CHAINS));
   const clock = { now: () => new Date() };
   const resolveLiteralOrSecret = async (value: DeployedValue) =>
@@ -25,8 +22,7 @@ export function createChainOpener({
     if (chain === undefined) throw new Error(`this stack has no chain ${node}`);
     const monitor = await resolveRpcAddress(chain.monitor);
     const validators = await Promise.all(chain.validators.map(resolveRpcAddress));
-    const agreement = DEFAULT_AGREEMENT === undefined ? chain.agreement : undefined;
-    const source = await openChainSource({ ...chain, agreement, monitor, validators }, clock);
+    const source = await openChainSource({ ...chain, monitor, validators }, clock);
     return (await source.chooseMonitor?.()) ?? source;
   };
 }

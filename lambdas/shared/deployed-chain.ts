@@ -31,9 +31,4 @@ export const DeployedChains = z.record(z.string(), DeployedChain);
 
 export interface ChainEnvironment {
   readonly CHAINS: string;
-  /**
-   * Set if the config has no `agreement`. `CHAINS` then says `all`, because an update changes a function's variables
-   * before its code, and the code of 0.12.0 requires a value there.
-   */
-  readonly DEFAULT_AGREEMENT?: 'true';
 }

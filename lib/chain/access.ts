@@ -19,7 +19,7 @@ export const MAX_CHAINS_BYTES = 3_300;
 export const ChainTooWide = defineError('ChainTooWide', 'usage');
 
 export function buildChainAccess(node: string, chain: DeployedChain, vpc: VpcPlacement | undefined): ChainAccess {
-  const chains = JSON.stringify({ [node]: { ...chain, agreement: chain.agreement ?? 'all' } });
+  const chains = JSON.stringify({ [node]: chain });
   if (Buffer.byteLength(chains) > MAX_CHAINS_BYTES) {
     throw new ChainTooWide(
       `the addresses of ${node} are ${Buffer.byteLength(chains)} bytes, and a Lambda's environment has room for ${MAX_CHAINS_BYTES}`,
@@ -29,7 +29,7 @@ export function buildChainAccess(node: string, chain: DeployedChain, vpc: VpcPla
   // Collect each distinct secret ARN, whether it holds an address or a login.
   const secrets = new Set(Array.from(chains.matchAll(/"secretArn":"([^"]+)"/g), ([, arn = '']) => arn));
   return {
-    environment: { CHAINS: chains, ...(chain.agreement === undefined && { DEFAULT_AGREEMENT: 'true' }) },
+    environment: { CHAINS: chains },
     blocksPerFile: chain.blocksPerFile,
     vpc,
     grant: (role) => {

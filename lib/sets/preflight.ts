@@ -23,8 +23,6 @@ export class Preflight extends StepLambda<typeof preflight> {
       environment: { SNAPSHOTS: JSON.stringify(snapshots) },
       grant: (role) => allowPreflight(role, props),
     });
-    // The code of 0.12.0 requires this variable, and a deployment changes the environment before the code.
-    this.lambda.addEnvironment('COPIED_ELSEWHERE', 'no');
   }
 }
 

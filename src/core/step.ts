@@ -29,11 +29,8 @@ export const VAULT_ENV = ['VAULT_BUCKET', 'VAULT_PREFIX', 'VAULT_ACCOUNT'] as co
 /** Like `VAULT_ENV`, for a step that locks the objects that it writes. */
 export const LOCKING_VAULT_ENV = [...VAULT_ENV, 'VAULT_LOCK'] as const;
 
-/**
- * Any step may get these. The first two are set only if uploads to that vault need an encryption header, and the last
- * only for a chain without `agreement`.
- */
-export const OPTIONAL_ENV = ['VAULT_SSE', 'SECOND_SSE', 'DEFAULT_AGREEMENT'] as const;
+/** Any step may get these. Each is set only if uploads to that vault need an encryption header. */
+export const OPTIONAL_ENV = ['VAULT_SSE', 'SECOND_SSE'] as const;
 
 export const SETTINGS_FILE = 'settings.json';
 

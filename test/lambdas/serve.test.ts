@@ -57,7 +57,7 @@ describe('a step’s Lambda handler', () => {
   });
 
   test('a step gets its own variables, the optional ones that are set, and no others', () => {
-    const wanted = { FACTOR: '2', PREFIX: '', VAULT_SSE: 'aws:kms', DEFAULT_AGREEMENT: 'true' };
+    const wanted = { FACTOR: '2', PREFIX: '', VAULT_SSE: 'aws:kms' };
     const createPorts = jest.fn((_env: object) => ({}));
 
     serve(double, async (input) => input, createPorts, { ...wanted, OTHER: '1' });

@@ -109,9 +109,9 @@ export interface DatabaseReader {
   readonly readSynchronizers: () => Promise<string[]>;
   /** What a backup records of keys, packages, pruning and synchronizers. */
   readonly readNotes: () => Promise<Record<string, string>>;
-  /** A participant's Ledger API users, or a validator app's wallet users. A probe of 0.10.0 gives no parties. */
+  /** A participant's Ledger API users, or a validator app's wallet users. */
   readonly readUsers: () => Promise<DatabaseUsers>;
-  /** What a participant has for its apps, or how far an app's stores have read. A probe of 0.10.0 refuses this. */
+  /** What a participant has for its apps, or how far an app's stores have read. */
   readonly readIngestion: () => Promise<Ingestion>;
   /** A participant's ACS commitments, summed up for each counterparty. */
   readonly readCommitments: () => Promise<Commitments>;
@@ -119,7 +119,7 @@ export interface DatabaseReader {
   readonly countChangedRows: () => Promise<number>;
   /** At most ten, writers first. Also works if the server lacks the database. */
   readonly listClients: () => Promise<z.infer<typeof ANSWERS.clients>>;
-  /** All but the templates and the provider's, each read in its own transaction. A probe of 0.8.0 refuses this. */
+  /** All but the templates and the provider's, each read in its own transaction. */
   readonly listServerDatabases: () => Promise<ServerDatabase[]>;
 }
 

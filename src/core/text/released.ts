@@ -13,8 +13,5 @@ export function parseReleasedCopyCause(text: string): 'postgres' | 'not-replicat
 /** The error of a failed step of a restore test. Its record has the name before the message. */
 export const parseErrorName = (text: string): string | undefined => /^(\w+):/.exec(text)?.[1];
 
-/** Whether a replica has refused a request because its release does not know it. */
-export const isUnknownRequestRefusal = (message: string): boolean => message.includes('does not know requests of kind');
-
 /** Whether the stored reason of a member's suspension is the default one, which has the operator's login and host. */
 export const isDefaultSuspensionReason = (message: string): boolean => /^suspended by \S+@\S+$/.test(message);

@@ -1,7 +1,7 @@
 /** The contents that we have set to `Retain`, so that their snapshots outlast the namespace. Only these are ours to free. */
 
 import * as z from 'zod';
-import { ignoreForbidden, type Kubectl } from './kubectl.ts';
+import type { Kubectl } from './kubectl.ts';
 
 /** The label and annotations on every snapshot, which identify the attempt that took it. */
 export const NODE_LABEL = 'ledgerhold/node';
@@ -33,9 +33,8 @@ export type SnapshotContent = z.infer<typeof SnapshotContent>;
 /** Lists the cluster's contents, except those being deleted. `filters`: options of `kubectl get`. */
 export async function listContents(kubectl: Kubectl, ...filters: string[]): Promise<SnapshotContent[]> {
   const list = z.object({ items: z.array(SnapshotContent) });
-  // A role that was written for 0.4.0 may only get them.
-  const answer = await kubectl.runJson(['get', 'volumesnapshotcontents', ...filters], list).catch(ignoreForbidden);
-  return (answer?.items ?? []).filter(({ metadata }) => metadata.deletionTimestamp === undefined);
+  const { items } = await kubectl.runJson(['get', 'volumesnapshotcontents', ...filters], list);
+  return items.filter(({ metadata }) => metadata.deletionTimestamp === undefined);
 }
 
 /** Lists the contents that we have retained for snapshots in this namespace: those of one node, or of all. */

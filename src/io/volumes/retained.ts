@@ -12,7 +12,7 @@ import { type RestoringClaim, waitUntilSnapshotReady } from './snapshot.ts';
 const API_VERSION = 'snapshot.storage.k8s.io/v1';
 const BIND_SECONDS = 120;
 
-/** The contents that outlive their namespace, by the storage's id. None without the right to list them. */
+/** The contents that outlive their namespace, by the storage's id. */
 export async function listRetainedContents(kubectl: Kubectl): Promise<Map<string, SnapshotContent>> {
   const byHandle = new Map<string, SnapshotContent>();
   for (const content of await listContents(kubectl)) {

@@ -103,12 +103,11 @@ test('snapshots get a warning only if this account may not retain them', async (
   expect(await listRisks({ ...kubectl, isAllowed })).toEqual([expect.stringContaining('deleting its namespace')]);
 });
 
-test('an account that may not list the contents finds none, but another failure is not hidden', async () => {
+test('contents that the account may not list do not pass for none', async () => {
   const list = (why: string) =>
     listRetainedContents({ runJson: () => Promise.reject(new KubectlFailed('kubectl get', why)) } as never);
   const denial = 'Error from server (Forbidden): volumesnapshotcontents.snapshot.storage.k8s.io is forbidden: User';
-  expect(await list(denial)).toEqual(new Map());
-  await expect(list('connection refused')).rejects.toThrow('connection refused');
+  await expect(list(denial)).rejects.toThrow('is forbidden');
 });
 
 test('a StatefulSet of another API group is no operator', () => {

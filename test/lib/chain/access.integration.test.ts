@@ -9,28 +9,25 @@ import { buildBranch } from '../../support/chain/toy-network.ts';
 const { blocks } = await buildToyChain(buildBranch(3, 1));
 
 test.each([
-  { agreement: undefined, inChains: 'all', applied: 2 },
-  { agreement: 'all', inChains: 'all', applied: 'all' },
-  { agreement: 1, inChains: 1, applied: 1 },
-] as const)(
-  'with the agreement $agreement, a step applies $applied, and the code that an update replaces reads $inChains',
-  async ({ agreement, inChains, applied }) => {
-    await using stack = new AsyncDisposableStack();
-    const start = async (name: string) => ({ name, url: stack.use(await startFakeEthereumNode({ blocks })).url });
-    const chain: DeployedChain = {
-      client: 'geth',
-      agreement,
-      confirmations: 0,
-      blocksPerFile: 10,
-      compression: 'none',
-      monitor: await start('the monitor'),
-      validators: [await start('a'), await start('b'), await start('c')],
-    };
+  { agreement: undefined, applied: 2 },
+  { agreement: 'all', applied: 'all' },
+  { agreement: 1, applied: 1 },
+] as const)('with the agreement $agreement, a step applies $applied', async ({ agreement, applied }) => {
+  await using stack = new AsyncDisposableStack();
+  const start = async (name: string) => ({ name, url: stack.use(await startFakeEthereumNode({ blocks })).url });
+  const chain: DeployedChain = {
+    client: 'geth',
+    agreement,
+    confirmations: 0,
+    blocksPerFile: 10,
+    compression: 'none',
+    monitor: await start('the monitor'),
+    validators: [await start('a'), await start('b'), await start('c')],
+  };
 
-    const { environment } = buildChainAccess('consortium', chain, undefined);
-    const source = await createChainOpener(environment)('consortium');
+  const { environment } = buildChainAccess('consortium', chain, undefined);
+  const source = await createChainOpener(environment)('consortium');
 
-    expect(JSON.parse(environment.CHAINS)).toEqual({ consortium: { ...chain, agreement: inChains } });
-    expect((await source.agree(0, 9)).rule).toBe(applied);
-  },
-);
+  expect(JSON.parse(environment.CHAINS)).toEqual({ consortium: chain });
+  expect((await source.agree(0, 9)).rule).toBe(applied);
+});

@@ -76,10 +76,7 @@ describe('a backup step’s Lambda', () => {
   };
 
   test('each backup Lambda gets the environment variables that it declares, and runs on Node 26', () => {
-    for (const each of backup.steps.all) {
-      const released = each.step.name === 'preflight' ? ['COPIED_ELSEWHERE'] : [];
-      expect(new Set(environmentOf(each))).toEqual(new Set([...each.step.env, ...released]));
-    }
+    for (const each of backup.steps.all) expect(new Set(environmentOf(each))).toEqual(new Set(each.step.env));
 
     const traced = { TracingConfig: { Mode: 'Active' } };
     const common = { Runtime: 'nodejs26.x', Architectures: ['arm64'], ...traced };

@@ -34,7 +34,7 @@ export const STOPPED_AT_MS = defineNoteFamily('stopped ', NUMBER);
 /** Changes with every write to a database in RDS, also by a client that has come and gone between two looks. */
 const WriteMark = z.object({
   position: z.string(),
-  /** PostgreSQL's count of changed rows. Absent if the probe is of an earlier release. */
+  /** PostgreSQL's count of changed rows. Absent if the first read of it has failed. */
   rows: z.number().optional(),
   /** Of the newest ledger event, in milliseconds since 1970. */
   eventAt: z.number().optional(),

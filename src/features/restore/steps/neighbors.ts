@@ -11,12 +11,13 @@ import { KNOWN_LOSS, UNMADE_CHECK } from '#core/restore/notes/run.ts';
 import { cannotTell, DONE, notDone, type StepCheck } from '#core/restore/steps.ts';
 import { listWholeServerParts } from '#core/restore/targets.ts';
 import { mapConcurrent } from '#io/async/map-concurrent.ts';
+import { DatabaseNotReadable } from '#io/postgres/errors.ts';
 import { admitsNoClient, isRoleMissing, isServerFullError } from '#io/postgres/failures.ts';
 import { type Context, findConfiguredContext } from '../../shared/context.ts';
 import { DatabaseUnseen } from '../../shared/logins/database-access.ts';
 import type { Recovering } from '../contracts/kind.ts';
 import type { Inspect, Inspection, RunCondition, RunState, Step } from '../contracts/recovery.ts';
-import { isRefusedQuestion, isUnread, passUnlessUnread, readOrWarn } from '../shared/unread.ts';
+import { isUnread, passUnlessUnread, readOrWarn } from '../shared/unread.ts';
 import {
   listHostedDatabases,
   listHostedServers,
@@ -141,15 +142,15 @@ function reportUnlisted({ isDryRun }: RunState, failures: readonly LedgerholdErr
 }
 
 /**
- * A server that is lost, emptied or out of reach shows no neighbors, and the plan and the outcome say so. Neither does an
- * older probe, which fails at this question alone. One that always fails holds up the other checks.
+ * A server that is lost, emptied or out of reach shows no neighbors, and the plan and the outcome say so. Neither does a
+ * probe that fails at this question alone. One that always fails holds up the other checks.
  */
 const isServerInUse = (failure: LedgerholdError): boolean =>
   isServerFullError(failure) ||
   (isUnread(failure instanceof DatabaseUnseen ? failure.cause : failure) &&
     !admitsNoClient(failure) &&
     !isRoleMissing(failure) &&
-    !isRefusedQuestion(failure) &&
+    !(failure instanceof DatabaseNotReadable) &&
     !(failure.cause instanceof ProbeUnavailable));
 
 interface Unaccepted {

@@ -1,9 +1,10 @@
 import { type DatabaseReader, type DatabaseUsers, type Ingestion } from '#core/aws/probe.ts';
 import { readOrElse } from '#core/errors.ts';
 import { findSetOf, type RecoveredNode } from '#features/restore/deployment/node.ts';
-import { isRefusedQuestion, isUnread, retryUnread } from '#features/restore/shared/unread.ts';
+import { isUnread, retryUnread } from '#features/restore/shared/unread.ts';
 import type { Context } from '#features/shared/context.ts';
 import { openDatabase } from '#features/shared/databases/database-readers.ts';
+import { DatabaseNotReadable } from '#io/postgres/errors.ts';
 import { groupAppsByParticipant } from '#protocols/canton/ingestion.ts';
 import type { ReadingResult } from '#protocols/shared/tables.ts';
 
@@ -53,8 +54,8 @@ async function askDatabase<T>(
   return readOrElse(
     () => retryUnread(ctx, () => ask(open())),
     (failure) => {
-      // An older probe refuses some questions, and a login may lack a table's grant. Each caller says that it cannot tell.
-      if (isUnread(failure) && !isRefusedQuestion(failure)) throw failure;
+      // A login may lack a table's grant. Each caller says that it cannot tell.
+      if (isUnread(failure) && !(failure instanceof DatabaseNotReadable)) throw failure;
       return undefined;
     },
   );

@@ -1,8 +1,7 @@
 import { createHash } from 'node:crypto';
 import { open, rm } from 'node:fs/promises';
 import { connect } from 'node:tls';
-import { isUnknownRequestRefusal } from '#core/text/released.ts';
-import { OtherReplica, TargetAway } from './errors.ts';
+import { OtherReplica } from './errors.ts';
 import { createSelfSignedTlsCredentials, getPeerPin } from './identity.ts';
 import type { AnyWrite, NewestState, NodeReport, ReplicaStatus, WriteTarget } from './ports.ts';
 import { RequestChannel } from './request-channel.ts';
@@ -78,7 +77,9 @@ export async function connectReplica(options: ReplicaOptions): Promise<Replica> 
       await channel.request(encodeFrameInSlices(KIND.append, encodeUint32(write.version), packWrite(write)), KIND.done);
     },
     status: async () => parseJsonBody(await channel.request(encodeFrame(KIND.status), KIND.document)),
-    report: (report) => sendNodeReportIfSupported(channel, report),
+    report: async (report) => {
+      await channel.request(encodeFrame(KIND.report, Buffer.from(JSON.stringify(report))), KIND.done);
+    },
     takeOver: async () => (await channel.request(encodeFrame(KIND.takeOver, Buffer.of(1)), KIND.number)).readUInt32BE(),
     allowSpool: async (spoolId = '') => {
       await channel.request(encodeFrame(KIND.allowSpool, Buffer.from(spoolId)), KIND.done);
@@ -95,15 +96,6 @@ export async function connectReplica(options: ReplicaOptions): Promise<Replica> 
 
 const parseOptionalUint32 = (body: Buffer): number | undefined => (body.length === 0 ? undefined : body.readUInt32BE());
 const parseJsonBody = <Document>(body: Buffer): Document => JSON.parse(body.toString()) as Document;
-
-async function sendNodeReportIfSupported(channel: RequestChannel, report: NodeReport): Promise<void> {
-  try {
-    await channel.request(encodeFrame(KIND.report, Buffer.from(JSON.stringify(report))), KIND.done);
-  } catch (error) {
-    // An older replica does not know this request. The node must keep running until the replica is updated.
-    if (!(error instanceof TargetAway && isUnknownRequestRefusal(error.message))) throw error;
-  }
-}
 
 async function downloadDatabase(channel: RequestChannel, path: string): Promise<NewestState> {
   await using file = await open(path, 'wx', 0o600);

@@ -13,7 +13,7 @@ import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
-import { afterEach, beforeEach, describe, expect, jest, test } from '@jest/globals';
+import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
 import { Command } from 'commander';
 import type { CliContext, CommandResult, HandlerFactory } from '#cli/command.ts';
 import { define } from '#cli/ledgers/lightning/lightning.ts';
@@ -21,7 +21,6 @@ import { REQUIRED_OPTION } from '#core/replication/lightning-option.ts';
 import { connectReplica } from '#ledgers/lightning/replication/connect.ts';
 import { computePublicKeyPin, generatePrivateKey } from '#ledgers/lightning/replication/identity.ts';
 import { readSettings, SETTINGS_FILE } from '#ledgers/lightning/replication/plugin/settings.ts';
-import { ReplicatedNode } from '#ledgers/lightning/replication/replica/node.ts';
 import type { ReplicaServer } from '#ledgers/lightning/replication/replica/server.ts';
 import { findPluginPath } from '#ledgers/lightning/replication/use-cases/setup.ts';
 import { deriveNodeId } from '#protocols/lightning/secret.ts';
@@ -239,7 +238,7 @@ describe('lightning setup and check', () => {
     expect(await run('status')).toMatchObject({ exit: 1, data: { version: 3, newerVersion: 5 } });
   });
 
-  test('lightning snapshot does not call a database old because an older replica cannot compare its runes', async () => {
+  test('lightning snapshot refuses a database of the same version whose runes differ', async () => {
     await setUp();
     database(5);
     using file = new DatabaseSync(join(folder, 'lightningd.sqlite3'));
@@ -249,12 +248,6 @@ describe('lightning setup and check', () => {
     await run('snapshot');
     file.exec('UPDATE runes SET id = 1');
     await expect(run('snapshot')).rejects.toMatchObject({ remedy: expect.stringContaining('Never start') });
-
-    const { status } = ReplicatedNode.prototype;
-    using _ = jest.spyOn(ReplicatedNode.prototype, 'status').mockImplementation(function (this: ReplicatedNode, is) {
-      return { ...status.call(this, is), copyId: undefined };
-    });
-    await expect(run('snapshot')).rejects.toMatchObject({ remedy: expect.stringContaining('Upgrade and restart') });
   });
 
   test('lightning check refuses a spool in memory', async () => {

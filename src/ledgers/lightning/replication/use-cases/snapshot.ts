@@ -5,9 +5,7 @@ import { getErrorMessage, LedgerholdError, tryOrUndefined } from '#core/errors.t
 import type { BaseContext } from '#features/shared/context.ts';
 import { translateDiskFailure } from '#io/system/file-errors.ts';
 import { UNFINISHED_SUFFIX } from '#io/system/replace-file.ts';
-import type { Replica } from '../connect.ts';
-import { queryDatabaseVars, tryReadDatabaseVars } from '../database-vars.ts';
-import { WriteRefused } from '../errors.ts';
+import { queryDatabaseVars } from '../database-vars.ts';
 import { assertNodeStopped } from '../node-running.ts';
 import { hasHotJournal } from '../read-database.ts';
 import { DatabaseUnusable, withLockedDatabase } from '../restore/locked-database.ts';
@@ -42,28 +40,12 @@ export async function uploadStoppedNodeDatabase(ctx: BaseContext, { args }: Node
     const work = `${file}-snapshot${UNFINISHED_SUFFIX}`;
     try {
       const upload = await prepareUpload(database, file, work, readRuneKeys(folder, settings.key));
-      return await (upload === file ? replica.upload(file) : uploadWithSealedRunes(replica, upload));
+      return await replica.upload(upload);
     } finally {
       await rm(work, { recursive: true, force: true });
     }
   });
   return { node: settings.node, file, version };
-}
-
-/** A replica of 0.12.0 or earlier, which has no `copyId`, takes a sealed rune for a changed row, and the database for old. */
-async function uploadWithSealedRunes(replica: Replica, copy: string): Promise<number> {
-  const { copyId, version } = await replica.status();
-  const mayMisjudge = copyId === undefined && version === tryReadDatabaseVars(copy)?.version;
-  try {
-    return await replica.upload(copy);
-  } catch (cause) {
-    if (!mayMisjudge || !(cause instanceof WriteRefused)) throw cause;
-    throw new WriteRefused(
-      'the replica has refused this database, but is too old to compare its encrypted runes',
-      'Upgrade and restart the replica, and run this again before you start lightningd.',
-      { cause },
-    );
-  }
 }
 
 /** Resolves to the file to send: the database itself, or a copy in the folder `work` if it has runes to seal. */
