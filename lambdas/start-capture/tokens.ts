@@ -14,8 +14,6 @@ export function createNodeTokenCaches(
   return ({ network, node }) => {
     const hasSecret = nodesWithSecret.includes(node);
     const store = hasSecret ? createTokenSecret(secrets, getTokenSecretName(network, node)) : undefined;
-    const cache = caches.get(node) ?? createTokenCache({ store, isUnattended: true });
-    caches.set(node, cache);
-    return cache;
+    return caches.getOrInsertComputed(node, () => createTokenCache({ store, isUnattended: true }));
   };
 }

@@ -30,8 +30,7 @@ export function parseDocumentWithTokens(scope: Construct, file: string, document
     if (hasSecretValue(Stack.of(scope), text))
       throw new PropsInvalid(`\`${key}\` has the value of a secret, which would be published`, 'Give the `ISecret`.');
     // One token may be an address in one place and a name in another.
-    const found = standIns.get(`${key} ${text}`) ?? [createStandIn(key, text, standIns.size), text];
-    standIns.set(`${key} ${text}`, found);
+    const found = standIns.getOrInsertComputed(`${key} ${text}`, () => [createStandIn(key, text, standIns.size), text]);
     return found[0];
   });
   const pairs = [...standIns.values()];

@@ -24,9 +24,7 @@ const networkParts = new WeakMap<Construct, readonly Construct[]>();
 /** The app's subnets, routes and endpoints. Searching the app again for each probe would take quadratic time. */
 function listNetworkParts(root: Construct): readonly Construct[] {
   const isPart = (each: Construct) => [Subnet, CfnRoute, CfnVPCEndpoint].some((type) => each instanceof type);
-  const parts = networkParts.get(root) ?? root.node.findAll().filter(isPart);
-  networkParts.set(root, parts);
-  return parts;
+  return networkParts.getOrInsertComputed(root, () => root.node.findAll().filter(isPart));
 }
 
 interface RouteSubject {

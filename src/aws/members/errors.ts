@@ -33,8 +33,7 @@ export async function withS3Retry<T>(
   shouldRetry: (error: unknown) => boolean = isRetryableS3Error,
 ): Promise<T> {
   const { pace, url } = target;
-  const pacer = pacers.get(target) ?? createPacer(url);
-  pacers.set(target, pacer);
+  const pacer = pacers.getOrInsertComputed(target, () => createPacer(url));
 
   const callUnlessAborted = async (attempt: number) => {
     signal?.throwIfAborted();

@@ -53,9 +53,8 @@ export function withCrc64Fallback(options: S3VaultOptions): S3VaultOptions {
         if (!usesCrc64) return next(args);
         if (commandName === 'UploadPartCommand') {
           const result = await sendConverted();
-          const checksums = partChecksums.get(input.UploadId) ?? new Map();
+          const checksums = partChecksums.getOrInsertComputed(input.UploadId, () => new Map());
           checksums.set(input.PartNumber, (result.output as UploadPartCommandOutput).ChecksumCRC64NVME);
-          partChecksums.set(input.UploadId, checksums);
           return result;
         }
         const isWrite = FIRST_REQUESTS.includes(commandName) || commandName === 'CompleteMultipartUploadCommand';

@@ -37,8 +37,7 @@ export function useRetryPolicy(client: S3Client, nameServer: (input: object) => 
   client.middlewareStack.add(
     (next, context) => async (args) => {
       const server = nameServer(args.input);
-      const pacer = pacers.get(server) ?? createPacer(server);
-      pacers.set(server, pacer);
+      const pacer = pacers.getOrInsertComputed(server, () => createPacer(server));
 
       const send = (attempts: number) =>
         next(args).catch((error: unknown) => {

@@ -1,4 +1,4 @@
-import { cp, mkdtemp, open, rm } from 'node:fs/promises';
+import { cp, mkdtempDisposable, open } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { toSlot } from '#core/time/schedule.ts';
@@ -75,12 +75,8 @@ const verifyScratchVault = (cli: CliContext, vault: string, all = true): Promise
   runVerify(cli, { vault, publicKey: [DEMO_FILES.publicKey], all }, []);
 
 async function withTemporaryVaultPath<T>(work: (vault: string) => Promise<T>): Promise<T> {
-  const folder = await mkdtemp(join(tmpdir(), 'ledgerhold-demo-'));
-  try {
-    return await work(join(folder, 'vault'));
-  } finally {
-    await rm(folder, { recursive: true });
-  }
+  await using folder = await mkdtempDisposable(join(tmpdir(), 'ledgerhold-demo-'));
+  return await work(join(folder.path, 'vault'));
 }
 
 async function flipBit(path: string, byteOffset: number): Promise<void> {

@@ -34,9 +34,9 @@ function findKeptAfterDays(days: number, { everySeconds, keep, maxGapHours, hasP
   if (keepsAll(keep) || taken === 0) return { recent: taken, olderAges: [] };
 
   const key = JSON.stringify([taken, everySeconds, keep, maxGapHours, hasPin]);
-  const kept = simulated.get(key) ?? simulateRetention(taken, { everySeconds, keep, maxGapHours }, hasPin === true);
-  simulated.set(key, kept);
-  return kept;
+  return simulated.getOrInsertComputed(key, () =>
+    simulateRetention(taken, { everySeconds, keep, maxGapHours }, hasPin === true),
+  );
 }
 
 /** Counts the backups that retention keeps after this many days, by applying it to a simulated node. */

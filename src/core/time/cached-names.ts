@@ -11,9 +11,5 @@ export const withCachedNames = ({ formatDay, formatWeek }: Names): Names => ({
 function cacheByInstant(format: (instant: string) => string): (instant: string) => string {
   const names = new Map<string, string>();
 
-  return (instant) => {
-    const name = names.get(instant) ?? format(instant);
-    names.set(instant, name);
-    return name;
-  };
+  return (instant) => names.getOrInsertComputed(instant, () => format(instant));
 }

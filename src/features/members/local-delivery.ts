@@ -124,8 +124,7 @@ const PROGRESS_INTERVAL_MS = 5_000;
 function createProgressReporter(report: BaseContext['report']): (member: string, item: Deliverable) => void {
   const sums = new Map<string, { objects: number; bytes: number; reportedAt: number }>();
   return (member, { size }) => {
-    const sum = sums.get(member) ?? { objects: 0, bytes: 0, reportedAt: performance.now() };
-    sums.set(member, sum);
+    const sum = sums.getOrInsertComputed(member, () => ({ objects: 0, bytes: 0, reportedAt: performance.now() }));
     sum.objects += 1;
     sum.bytes += size;
     if (performance.now() - sum.reportedAt < PROGRESS_INTERVAL_MS) return;

@@ -94,7 +94,5 @@ const pacers = new Map<string, Pacer>();
 
 /** All clients of one address share a pacer, because each step of a backup opens its own client. */
 export function getPacer(address: string, name: string = address): Pacer {
-  const pacer = pacers.get(address) ?? createPacer(name);
-  pacers.set(address, pacer);
-  return pacer;
+  return pacers.getOrInsertComputed(address, () => createPacer(name));
 }

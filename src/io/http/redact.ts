@@ -10,14 +10,12 @@ export function redactSecrets(text: string, secrets: readonly string[]): string 
     .flatMap((secret) => [secret, encodeURIComponent(secret)])
     .filter(({ length }) => length >= MIN_SECRET_LENGTH)
     .toSorted((a, b) => b.length - a.length);
-  const masked = known.reduce((left, secret) => left.replace(new RegExp(escapeRegExp(secret), 'gi'), MASK), text);
+  const masked = known.reduce((left, secret) => left.replace(new RegExp(RegExp.escape(secret), 'gi'), MASK), text);
   const isSecretFragment = (word: string) => known.some((secret) => secret.toLowerCase().includes(word.toLowerCase()));
   return masked.replace(/[\w%+~-]+/g, (word) =>
     word.length >= MIN_FRAGMENT_LENGTH && isSecretFragment(word) ? MASK : word,
   );
 }
-
-const escapeRegExp = (text: string): string => text.replace(/[\\^$.*+?()[\]{}|]/g, '\\$&');
 
 /** Parts of an address that may be secret: the longer parts of its path, and the values in its query. */
 export function extractUrlSecrets(url: string): string[] {

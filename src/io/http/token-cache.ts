@@ -78,8 +78,7 @@ export function createTokenCache({ store, isUnattended = false }: TokenCacheOpti
     const id = createHash('sha256').update(request.client).digest('hex').slice(0, 32);
     const key = Buffer.from(hkdfSync('sha256', request.secret, id, 'ledgerhold/token/1', 32));
     const slotId = key.toString('hex');
-    const slot = slots.get(slotId) ?? { enqueue: pLimit(1) };
-    slots.set(slotId, slot);
+    const slot = slots.getOrInsertComputed(slotId, () => ({ enqueue: pLimit(1) }));
 
     return slot.enqueue(async () => {
       const token = (await findKeptToken(slot, id, key, request)) ?? (await fetchNewToken(id, key, request));

@@ -1,4 +1,4 @@
-import { type FileHandle, mkdtemp, open, rm } from 'node:fs/promises';
+import { type FileHandle, mkdtempDisposable, open } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { Chunking } from '../process/large-pipe.ts';
@@ -104,10 +104,6 @@ async function createUnlinkedPgpassFile(password: string): Promise<FileHandle> {
 
 /** Opens a file and deletes its name before anything is written. */
 async function openUnlinkedFile(): Promise<FileHandle> {
-  const folder = await mkdtemp(join(tmpdir(), 'ledgerhold-'));
-  try {
-    return await open(join(folder, 'pgpass'), 'wx+', 0o600);
-  } finally {
-    await rm(folder, { recursive: true, force: true });
-  }
+  await using folder = await mkdtempDisposable(join(tmpdir(), 'ledgerhold-'));
+  return await open(join(folder.path, 'pgpass'), 'wx+', 0o600);
 }

@@ -1,6 +1,6 @@
 import { execFile } from 'node:child_process';
 import { close, constants, open } from 'node:fs';
-import { mkdtemp, rm } from 'node:fs/promises';
+import { mkdtempDisposable } from 'node:fs/promises';
 import { Socket } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -35,18 +35,14 @@ const MAX_QUEUED_CHUNKS = 4;
 const openFile = promisify(open);
 
 export async function openBufferedNamedPipe(chunking: Chunking = DEFAULT_CHUNKING): Promise<LargePipe> {
-  const folder = await mkdtemp(join(tmpdir(), 'ledgerhold-'));
-  try {
-    const path = join(folder, 'pipe');
-    await promisify(execFile)('mkfifo', ['-m', '600', path]);
-    // Open the read end first and non-blocking: opening a FIFO for writing blocks until it has a reader.
-    const readEnd = await openFile(path, constants.O_RDONLY | constants.O_NONBLOCK);
-    const writeEnd = await openFile(path, 'w');
-    return { writeEnd, closeWriteEnd: () => promisify(close)(writeEnd), ...createChunkReader(readEnd, chunking) };
-  } finally {
-    // Both ends are open, so the name is no longer needed.
-    await rm(folder, { recursive: true, force: true });
-  }
+  // Once both ends are open, the name is no longer needed.
+  await using folder = await mkdtempDisposable(join(tmpdir(), 'ledgerhold-'));
+  const path = join(folder.path, 'pipe');
+  await promisify(execFile)('mkfifo', ['-m', '600', path]);
+  // Open the read end first and non-blocking: opening a FIFO for writing blocks until it has a reader.
+  const readEnd = await openFile(path, constants.O_RDONLY | constants.O_NONBLOCK);
+  const writeEnd = await openFile(path, 'w');
+  return { writeEnd, closeWriteEnd: () => promisify(close)(writeEnd), ...createChunkReader(readEnd, chunking) };
 }
 
 /** Reuses its buffers. New ones would make garbage collection take as long as all other work. */

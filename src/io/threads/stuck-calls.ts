@@ -3,9 +3,7 @@ const stuckCallsByFolder = new Map<string, Set<Promise<unknown>>>();
 
 /** Returns the timed-out file system calls that still hang on a folder. Check it before making new calls there. */
 export function getStuckCalls(folderPath: string): Set<Promise<unknown>> {
-  const calls = stuckCallsByFolder.get(folderPath) ?? new Set();
-  stuckCallsByFolder.set(folderPath, calls);
-  return calls;
+  return stuckCallsByFolder.getOrInsertComputed(folderPath, () => new Set());
 }
 
 /** Time for V8's compiler threads to finish, if an open handle keeps the process alive. */

@@ -26,8 +26,7 @@ const readings = new WeakMap<FolderTree, Map<string, Promise<Reading>>>();
  * sort as their objects do: `a-b` before `a/b` before `a0`. Reads a large folder again only if it has changed.
  */
 export async function listFolderKeys(tree: FolderTree, folderKey: string): Promise<readonly string[]> {
-  const known = readings.get(tree) ?? new Map<string, Promise<Reading>>();
-  readings.set(tree, known);
+  const known = readings.getOrInsertComputed(tree, () => new Map<string, Promise<Reading>>());
   const pending = known.get(folderKey);
   // oxlint-disable-next-line ledgerhold/no-dropped-failure -- the folder is then read again
   const earlier = pending && (await pending.catch(() => undefined));

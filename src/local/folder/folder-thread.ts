@@ -48,8 +48,7 @@ const readers = new WeakMap<FolderTree, ReadInfos>();
  * because slow calls must run side by side. The caller reads every key that has no answer.
  */
 export function readCachedPathInfos(tree: FolderTree, keys: readonly (string | undefined)[]): ReturnType<ReadInfos> {
-  const read = readers.get(tree) ?? createReader(tree);
-  readers.set(tree, read);
+  const read = readers.getOrInsertComputed(tree, () => createReader(tree));
   return read(keys);
 }
 

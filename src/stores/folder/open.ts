@@ -17,9 +17,8 @@ const seenByCommand = new WeakMap<ToAbsolutePath, Map<string, Set<string>>>();
 
 export const openStore: StoreOpener<string> = (folder, { path: toAbsolutePath, convertFileTime }) => {
   const path = toAbsolutePath(folder);
-  const seenByPath = seenByCommand.get(toAbsolutePath) ?? new Map<string, Set<string>>();
-  const seenNames = seenByPath.get(path) ?? new Set<string>();
-  seenByCommand.set(toAbsolutePath, seenByPath.set(path, seenNames));
+  const seenByPath = seenByCommand.getOrInsertComputed(toAbsolutePath, () => new Map());
+  const seenNames = seenByPath.getOrInsertComputed(path, () => new Set());
   return {
     vault: withResumedReads(createFolderVault(path, seenNames, convertFileTime)),
     janitor: createFolderJanitor(path, convertFileTime),

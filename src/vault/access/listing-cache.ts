@@ -59,8 +59,7 @@ export function createListingCache(vault: Vault): ListingCache {
     const isListed = object !== undefined && !Number.isNaN(object.modifiedAt.getTime());
     if (!isListed && !(key === FORMAT_KEY && listings !== undefined)) return vault.get(key, limit);
     const version = JSON.stringify([object ?? key, limit]);
-    const bytes = documents.get(version) ?? vault.get(key, limit);
-    documents.set(version, bytes);
+    const bytes = documents.getOrInsertComputed(version, () => vault.get(key, limit));
     const forget = () => documents.delete(version);
     bytes.then((found) => found ?? forget(), forget);
     return bytes;

@@ -23,11 +23,7 @@ export function createRecentRulesReader<C extends Chain, Rules extends { readonl
     return [...new Map(rules.map((each) => [each.digest, each])).values()];
   }
 
-  return (chain) => {
-    const rules = known.get(chain) ?? read(chain);
-    known.set(chain, rules);
-    return rules;
-  };
+  return (chain) => known.getOrInsertComputed(chain, () => read(chain));
 }
 
 async function readTexts({ vault, node }: Chain): Promise<string[]> {

@@ -103,11 +103,7 @@ async function readRetainedSetsByKmsKey(
 function groupByKey(all: readonly string[], keysBySet: ReadonlyMap<string, readonly string[]>): RetainedSets {
   const byKey = new Map<string, string[]>();
   for (const id of all) {
-    for (const key of keysBySet.get(id) ?? []) {
-      const sets = byKey.get(key) ?? [];
-      sets.push(id);
-      byKey.set(key, sets);
-    }
+    for (const key of keysBySet.get(id) ?? []) byKey.getOrInsert(key, []).push(id);
   }
   return { all, byKey };
 }

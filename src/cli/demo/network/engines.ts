@@ -42,11 +42,8 @@ export async function startPostgresEngine(signal?: AbortSignal): Promise<Postgre
     await client.connect();
     return client;
   };
-  const getOrConnectClient = (database: string): Promise<pg.Client> => {
-    const client = clients.get(database) ?? connect(database);
-    clients.set(database, client);
-    return client;
-  };
+  const getOrConnectClient = (database: string): Promise<pg.Client> =>
+    clients.getOrInsertComputed(database, () => connect(database));
   const createLazySqlClient = (database: string): Sql => ({
     query: async (text, values) => (await getOrConnectClient(database)).query(text, values),
     exec: async (script) => (await getOrConnectClient(database)).query(script),

@@ -26,8 +26,7 @@ export function startRecording<Ctx extends VaultContext>(ctx: Ctx, by: string): 
   const watched = new Map<string, { readonly vault: Vault; readonly checks: FileCheck[] }>();
   const added: [string, Result][] = [];
   const watchVault = (vault: Vault): Vault => {
-    const entry = watched.get(getVaultId(vault)) ?? { vault, checks: [] };
-    watched.set(getVaultId(vault), entry);
+    const entry = watched.getOrInsertComputed(getVaultId(vault), () => ({ vault, checks: [] }));
     return { ...forwardVault(vault), onFileCheck: (check) => void entry.checks.push(check) };
   };
   const collectResults = async () => {

@@ -15,9 +15,7 @@ export function findBackgroundRateLimit(ctx: LoadedConfig): RateLimit | undefine
 
   const folder = findSharedFolder(ctx);
   const id = `${bytesPerSecond} ${folder}`;
-  const limit = limits.get(id) ?? createRateLimit(bytesPerSecond, createActivityCounter(folder));
-  limits.set(id, limit);
-  return limit;
+  return limits.getOrInsertComputed(id, () => createRateLimit(bytesPerSecond, createActivityCounter(folder)));
 }
 
 /** Lies beside the state folders of all configs, so that the processes of several configs divide the rate too. */

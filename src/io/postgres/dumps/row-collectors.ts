@@ -37,9 +37,7 @@ export function createMaxPerGroupCollector(isMaxColumnInteger: boolean): RowColl
   let last: Group | undefined;
   const getOrCreateGroup = (groupByValues: readonly Slice[]): Group => {
     const key = groupByValues.map(({ bytes, start, end }) => bytes.toString('latin1', start, end)).join('\t');
-    const group = groups.get(key) ?? { same: groupByValues.map(cloneSlice), largest: cloneSlice(NULL) };
-    groups.set(key, group);
-    return group;
+    return groups.getOrInsertComputed(key, () => ({ same: groupByValues.map(cloneSlice), largest: cloneSlice(NULL) }));
   };
   return {
     add(values, indexes) {

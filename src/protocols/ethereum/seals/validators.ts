@@ -25,8 +25,7 @@ export function createValidatorSet(
     startEpoch: () => pendingVotes.clear(),
     applyVote({ by, on, add }) {
       if (!inForce.has(by)) return;
-      const voters = pendingVotes.get(on) ?? new Set();
-      pendingVotes.set(on, voters);
+      const voters = pendingVotes.getOrInsertComputed(on, () => new Set());
       if (add === inForce.has(on)) voters.delete(by);
       else voters.add(by);
       if (voters.size <= inForce.size / 2) return;

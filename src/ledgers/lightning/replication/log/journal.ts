@@ -193,8 +193,7 @@ function writeEntriesToLogFiles(folder: string, entries: readonly JournalEntry[]
     const path = join(folder, file);
     // Skips entries for a log file that compaction has already replaced with a snapshot.
     if (!existsSync(path)) continue;
-    const fd = logs.get(path) ?? openSync(path, 'r+');
-    logs.set(path, fd);
+    const fd = logs.getOrInsertComputed(path, () => openSync(path, 'r+'));
     writeSync(fd, bytes, 0, bytes.length, position);
   }
   for (const fd of logs.values()) {

@@ -43,8 +43,7 @@ type RowsByTable = Partial<Record<string, FactRow[]>>;
 async function groupIdentityRows(rows: AsyncIterable<DumpedRow>): Promise<Map<string, RowsByTable>> {
   const databases = new Map<string, RowsByTable>();
   for await (const { database, table, row } of rows) {
-    const stored = databases.get(database) ?? {};
-    databases.set(database, stored);
+    const stored = databases.getOrInsert(database, {});
     // Keep only this node's topology transactions in memory, not the whole network's.
     if (table !== TOPOLOGY || isOwnTopologyTransaction(row, stored)) (stored[table] ??= []).push(row);
   }
