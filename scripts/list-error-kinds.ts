@@ -24,7 +24,7 @@ export function listErrorKinds(folders = '{src,lambdas,lib}'): [name: string, ki
       found.set(name, [...(found.get(name) ?? []), { parent, kind }]);
     }
     for (const [, name = '', kind] of source.matchAll(
-      /(?:const|class) (\w+) (?:=|extends) define\w+\(\s*'\1',\s*'(\w+)'/g,
+      /(?:const|class) (\w+) (?:=|extends) define\w+\(\s*'\1',\s*(?:\{\s*kind: )?'(\w+)'/g,
     )) {
       found.set(name, [...(found.get(name) ?? []), { parent: 'LedgerholdError', kind }]);
     }

@@ -108,6 +108,7 @@ async function runRestoreChecks(
     const reading = readCopies(set, targets, ports);
     await reading.catch((error: unknown) => {
       // The workflow waits, and calls again. Once the time for the restore is over, the record says why it ended.
+      // oxlint-disable-next-line ledgerhold/no-dropped-failure -- the next step awaits the same read, and records its failure
       if (error instanceof CopyBusy && hasTimeToRestore(requestedAt, since)) throw error;
     });
     await steps.run('load', 'read the databases', since, async () => {

@@ -1,4 +1,4 @@
-import { ignoreError } from '#core/errors.ts';
+import { dropFailure } from '#core/errors.ts';
 import type { Journal } from '#core/ports.ts';
 import { SnapshotsUnavailable } from '#core/snapshots/janitor.ts';
 import { assertSnapshotQuotaAvailable, type SnapshotQuotas } from '#core/snapshots/quota.ts';
@@ -23,8 +23,8 @@ export async function run(
   const sources = getSources(node).map(toRdsRef);
   if (sources.length === 0) return { snapshots: 0 };
   // Query sequentially, because the RDS API rate limit is shared by the whole account.
-  // A busy database does not fail the preflight: `start-capture` waits for it.
-  for (const { kind, id } of sources) await inspectSource(kind, id).catch(ignoreError(DatabaseBusy));
+  // oxlint-disable-next-line ledgerhold/no-dropped-failure -- `start-capture` waits for a busy database
+  for (const { kind, id } of sources) await inspectSource(kind, id).catch(dropFailure(DatabaseBusy));
   const countSourcesOfKind = (wantedKind: SnapshotKind) => sources.filter(({ kind }) => kind === wantedKind).length;
 
   // Without the quota, the run finds out from RDS whether its snapshots fit.

@@ -14,7 +14,7 @@ import {
   type KeptIdentities,
 } from '#core/aws/capture-sources.ts';
 import { getIdentitiesSecretName } from '#core/aws/deployed-names.ts';
-import { ignoreError, type LedgerholdError } from '#core/errors.ts';
+import { dropFailure, type LedgerholdError } from '#core/errors.ts';
 import type { CaptureOrder } from '#core/ports.ts';
 import {
   buildSecretNotes,
@@ -132,8 +132,6 @@ const withSecretCopy =
     return stored === undefined ? captured : { ...captured, notes: { ...captured.notes, ...buildSecretNotes(stored) } };
   };
 
-/**
- * The backup continues without the copy in Secrets Manager, because the vault has the bytes. The alarm
- * IDENTITY_UNREADABLE reports the problem.
- */
-const ignorePermanentSecretError = ignoreError(SecretBeingDeleted, SecretKeyUnusable, SecretUnusable);
+/** The backup continues without the copy in Secrets Manager, because the vault has the bytes. */
+// oxlint-disable-next-line ledgerhold/no-dropped-failure -- the alarm IDENTITY_UNREADABLE reports it
+const ignorePermanentSecretError = dropFailure(SecretBeingDeleted, SecretKeyUnusable, SecretUnusable);

@@ -1,9 +1,7 @@
 import type { RuleTester } from 'oxlint/plugins-dev';
+import { isFailureClass } from './failure-classes.ts';
 
 type Rule = Parameters<RuleTester['run']>[1];
-
-/** The classes that say that a read has failed, and not that something is absent. */
-const FAILURE_CLASS = /^(?:LedgerholdError|CaptureFailed|\w+Unavailable)$/;
 
 /** An expression below one of these only decides which way the code takes. */
 const TESTS = ['BinaryExpression', 'UnaryExpression', 'IfStatement'];
@@ -59,7 +57,7 @@ export const noDroppedFailure: Rule = {
     const isComparedWithFailureClass = ({ parent }: Node): boolean =>
       parent?.type === 'BinaryExpression' &&
       parent.operator === 'instanceof' &&
-      FAILURE_CLASS.test(sourceCode.getText(parent.right));
+      isFailureClass(sourceCode.getText(parent.right), context.filename, sourceCode.text);
 
     /** An exception may stand above the node, or inside it, above the line that drops the failure. */
     const reportWithin = (node: Node): void => {
@@ -67,9 +65,14 @@ export const noDroppedFailure: Rule = {
       context.report({ node: (exception && sourceCode.getTokenAfter(exception)) ?? node, message: SHOW_IT });
     };
 
-    /** The same as `ignoreError`, written by hand. */
-    const checkHandler = (handler: Node, parameter: Node | null | undefined): void => {
-      if (parameter?.type !== 'Identifier') return;
+    const alwaysThrows = (body: Node): boolean =>
+      body.type === 'BlockStatement' &&
+      body.body.at(-1)?.type === 'ThrowStatement' &&
+      !/return|continue|break/.test(getCode(body));
+
+    /** The same as `dropFailure`, written by hand. */
+    const checkHandler = (handler: Node & { readonly body: Node }, parameter: Node | null | undefined): void => {
+      if (parameter?.type !== 'Identifier' || alwaysThrows(handler.body)) return;
       const reads = listReads(handler, parameter.name);
       const isDropped = reads.every((read) => isOnlyTested(read) || read.parent?.type === 'ThrowStatement');
       if (isDropped && reads.some(isComparedWithFailureClass)) reportWithin(handler);
@@ -109,8 +112,7 @@ export const noDroppedFailure: Rule = {
         const callee = sourceCode.getText(node.callee);
         const [first, second] = node.arguments;
 
-        if (callee === 'ignoreError' && node.arguments.some((each) => FAILURE_CLASS.test(sourceCode.getText(each))))
-          context.report({ node, message: `Ignore only an error that says that something is absent. ${SHOW_IT}` });
+        if (callee === 'dropFailure') context.report({ node, message: SHOW_IT });
         if (callee === 'readOrElse' && ignoresParameter(second)) reportWithin(node);
         if (callee === 'tryRead' && !keepsFailure(node)) context.report({ node, message: SHOW_IT });
         if (callee.endsWith('.catch') && first?.type === 'ArrowFunctionExpression')

@@ -10,7 +10,7 @@ export interface SecretSources {
 }
 
 /** A secret from the config is missing. The message has its name, never a value. */
-export const SecretMissing = defineError('SecretMissing', 'usage');
+export const SecretMissing = defineError('SecretMissing', { kind: 'usage', means: 'absent' });
 
 type Environment = SecretSources['env'];
 

@@ -8,6 +8,17 @@
  */
 export type ErrorKind = 'violation' | 'usage' | 'unknown' | 'external' | 'refused';
 
+/**
+ * What an error says about the thing that was asked for. Most errors declare neither.
+ * - `absent`: the answer is that nothing usable is there: it is missing, in cold storage, or not what it should be.
+ *   Only these may be given to `ignoreError`.
+ * - `unread`: nothing, because the read has failed. A recovery repeats the read, and never takes the thing for lost.
+ */
+export type ErrorMeaning = 'absent' | 'unread';
+
+/** An error's kind, alone or with its meaning. */
+export type ErrorTraits<Kind, Means> = Kind | { readonly kind: Kind; readonly means: Means };
+
 declare global {
   /** Same as in the ES2022 lib. Declared here because apps that import our types may compile with an older lib. */
   interface ErrorOptions {
@@ -20,6 +31,7 @@ export abstract class LedgerholdError extends Error {
   /** A literal in each class, because minified bundles change class names, and retry lists use these names. */
   abstract override readonly name: string;
   abstract readonly kind: ErrorKind;
+  declare readonly means?: ErrorMeaning | undefined;
 
   /** What the reader should do now, in one sentence. */
   readonly remedy: string;
@@ -40,16 +52,24 @@ export type ErrorTexts = ConstructorParameters<typeof LedgerholdError>;
  * Defines a class of errors. Its constructor takes a message and a remedy, or the arguments of `texts`, which makes
  * both. If you need the type, add `type NoSuchKey = InstanceType<typeof NoSuchKey>`.
  */
-export function defineError<Name extends string, Kind extends ErrorKind, Args extends unknown[] = ErrorTexts>(
+export function defineError<
+  Name extends string,
+  Kind extends ErrorKind,
+  Args extends unknown[] = ErrorTexts,
+  Means extends ErrorMeaning | undefined = undefined,
+>(
   name: Name,
-  kind: Kind,
+  traits: ErrorTraits<Kind, Means>,
   texts?: (...args: Args) => ErrorTexts,
   Parent: typeof LedgerholdError = LedgerholdError,
 ) {
+  const { kind, means } = (typeof traits === 'string' ? { kind: traits } : traits) as { kind: Kind; means: Means };
+
   return class extends Parent {
     static override readonly name = name;
     override readonly name = name;
     readonly kind = kind;
+    override readonly means = means;
     constructor(...args: Args) {
       super(...(texts?.(...args) ?? (args as unknown as ErrorTexts)));
     }
@@ -60,18 +80,23 @@ export function defineError<Name extends string, Kind extends ErrorKind, Args ex
 // oxlint-disable-next-line typescript/no-explicit-any -- constructors differ; only the name and the instance type matter here
 export type ErrorClass = (new (...args: any[]) => LedgerholdError) & { readonly name: string };
 
+type ClassOf<Instance> = abstract new (...args: never[]) => Instance;
+
 /**
  * For `catch`: gives undefined for an error of one of these classes, and throws any other. Each class must say that
  * something is absent, as `NoSuchKey` does. For a read that may fail, see `tryRead`.
  */
-export function ignoreError(...expected: (abstract new (...args: never[]) => Error)[]): (error: unknown) => undefined {
+export const ignoreError: (...absent: ClassOf<Error>[]) => (error: unknown) => undefined = dropFailure;
+
+/** Like `ignoreError`, for any class. The linter demands a comment that says why the failure changes no verdict. */
+export function dropFailure(...expected: ClassOf<unknown>[]): (error: unknown) => undefined {
   return (error) => {
     if (!expected.some((Expected) => error instanceof Expected)) throw error;
   };
 }
 
 /** Returns undefined if the synchronous `work` throws. With `Expected`, errors of other classes are rethrown. */
-export function tryOrUndefined<T>(work: () => T, Expected?: abstract new (...args: never[]) => Error): T | undefined {
+export function tryOrUndefined<T>(work: () => T, Expected?: ClassOf<Error>): T | undefined {
   try {
     return work();
   } catch (error) {

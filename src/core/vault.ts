@@ -164,11 +164,15 @@ export interface WrittenObject {
   readonly sha256: Sha256;
 }
 
-export const NoSuchKey = defineError('NoSuchKey', 'violation', (key: string, options?: ErrorOptions) => [
-  `the vault has no object ${key}`,
-  'Run `ledgerhold verify --all` to see what else is missing.',
-  options,
-]);
+export const NoSuchKey = defineError(
+  'NoSuchKey',
+  { kind: 'violation', means: 'absent' },
+  (key: string, options?: ErrorOptions) => [
+    `the vault has no object ${key}`,
+    'Run `ledgerhold verify --all` to see what else is missing.',
+    options,
+  ],
+);
 
 export const KeyTaken = defineError('KeyTaken', 'refused', (key: string, options?: ErrorOptions) => [
   `the vault already has an object ${key}, which is never overwritten`,
@@ -176,16 +180,25 @@ export const KeyTaken = defineError('KeyTaken', 'refused', (key: string, options
   options,
 ]);
 
-export const ObjectTooLarge = defineError('ObjectTooLarge', 'violation', (key: string, limit: number) => [
-  `object ${key} is larger than the limit of ${limit} bytes`,
-  'Run `ledgerhold verify --all`. This software does not write such large documents.',
-]);
+export const ObjectTooLarge = defineError(
+  'ObjectTooLarge',
+  { kind: 'violation', means: 'absent' },
+  (key: string, limit: number) => [
+    `object ${key} is larger than the limit of ${limit} bytes`,
+    'Run `ledgerhold verify --all`. This software does not write such large documents.',
+  ],
+);
 
-export const VaultUnavailable = defineError('VaultUnavailable', 'external');
+export const VaultUnavailable = defineError('VaultUnavailable', { kind: 'external', means: 'unread' });
 export type VaultUnavailable = InstanceType<typeof VaultUnavailable>;
 
 /** An object exists, but cannot be read until it is thawed. This is neither damage nor an outage. */
-export class ColdObject extends defineError('ColdObject', 'external', undefined, VaultUnavailable) {
+export class ColdObject extends defineError(
+  'ColdObject',
+  { kind: 'external', means: 'absent' },
+  undefined,
+  VaultUnavailable,
+) {
   readonly key: string;
   readonly objects: readonly ColdKey[];
 

@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto';
 import { Readable } from 'node:stream';
 import pLimit from 'p-limit';
-import { defineError, getErrorMessage, ignoreError, LedgerholdError, readOrElse } from '#core/errors.ts';
+import { defineError, dropFailure, getErrorMessage, LedgerholdError, readOrElse } from '#core/errors.ts';
 import { normalizeServerUrl } from '#core/parsing/normalize-url.ts';
 import { PASSED_KEY, TEST_PART_KEY } from '#core/storage/test-part.ts';
 import {
@@ -269,7 +269,8 @@ const TEST_KEY = `${TEST_FOLDER}/upload.txt`;
 async function probeVault(vault: Vault, retest: boolean): Promise<boolean> {
   if (!retest && (await vault.stat(PASSED_KEY)) !== undefined) return true;
   const body = Buffer.from('Written by Ledgerhold to see that a vault can be here.\n');
-  const upload = () => vault.writeOnce(TEST_KEY, Readable.from([body])).catch(ignoreError(KeyTaken));
+  // oxlint-disable-next-line ledgerhold/no-dropped-failure -- the test expects this refusal
+  const upload = () => vault.writeOnce(TEST_KEY, Readable.from([body])).catch(dropFailure(KeyTaken));
   await upload();
   if ((await upload()) !== undefined || (await vault.putOnce(TEST_KEY, body))) {
     const message = `the server of ${vault.url} overwrites objects although it is asked not to: backups could be lost there`;

@@ -1,5 +1,13 @@
 import { describe, expect, test } from '@jest/globals';
-import { defineError, LedgerholdError, readOrElse, runBestEffort, tryRead } from '#core/errors.ts';
+import {
+  defineError,
+  dropFailure,
+  ignoreError,
+  LedgerholdError,
+  readOrElse,
+  runBestEffort,
+  tryRead,
+} from '#core/errors.ts';
 
 const Plain = defineError('Plain', 'usage');
 const OfDisk = defineError('OfDisk', 'external', (disk: string, options?: ErrorOptions) => [
@@ -32,6 +40,23 @@ describe('defineError', () => {
     expect(error).toBeInstanceOf(OfDisk);
     expect(error).not.toBeInstanceOf(Plain);
     expect([Plain.name, OfDisk.name]).toEqual(['Plain', 'OfDisk']);
+  });
+});
+
+describe('the meaning of an error', () => {
+  const Away = defineError('Away', { kind: 'external', means: 'unread' });
+  const Gone = defineError('Gone', { kind: 'violation', means: 'absent' });
+
+  test('is declared with its kind, and is not inherited', () => {
+    const Special = defineError('Special', 'external', undefined, Away);
+    expect(new Away('a', 'b')).toMatchObject({ kind: 'external', means: 'unread' });
+    expect(new Special('a', 'b').means).toBeUndefined();
+  });
+
+  test('decides whether `ignoreError` takes its class', () => {
+    expect(ignoreError(Gone)(new Gone('a', 'b'))).toBeUndefined();
+    expect(() => ignoreError(Gone)(new Away('a', 'b'))).toThrow(Away);
+    expect(dropFailure(Away, Plain)(new Away('a', 'b'))).toBeUndefined();
   });
 });
 

@@ -1,7 +1,7 @@
 import { type KMSClient, ListResourceTagsCommand, paginateListKeys } from '@aws-sdk/client-kms';
 import { ListBucketsCommand } from '@aws-sdk/client-s3';
 import { getSecondVaultKeyAlias } from '#core/aws/deployed-names.ts';
-import { getErrorMessage, ignoreError } from '#core/errors.ts';
+import { dropFailure, getErrorMessage } from '#core/errors.ts';
 import { createStsClient } from '../clients/assumed-role.ts';
 import { describeKey, tryResolveKeyAliasToArn } from '../kms/key-states.ts';
 import { callKms, KmsKeyUnusable } from '../kms/kms-errors.ts';
@@ -53,8 +53,8 @@ async function listKeysByPurpose(client: KMSClient, network: string): Promise<Re
   const found = new Map<string, string[]>();
   const pages = await callKms(`of ${network}`, () => Array.fromAsync(paginateListKeys({ client }, {})));
   for (const { KeyArn: KeyId = '' } of pages.flatMap(({ Keys = [] }) => Keys)) {
-    // The policy of somebody else's key may refuse this.
-    const key = await describeKey(client, KeyId).catch(ignoreError(KmsKeyUnusable));
+    // oxlint-disable-next-line ledgerhold/no-dropped-failure -- the policy of somebody else's key may refuse this
+    const key = await describeKey(client, KeyId).catch(dropFailure(KmsKeyUnusable));
     const { Description = '', KeyState } = key ?? {};
     if (KeyState === 'PendingDeletion' || !Description.startsWith(`Ledgerhold, network ${network}: `)) continue;
     const { Tags = [] } = await callKms(KeyId, () => client.send(new ListResourceTagsCommand({ KeyId })));

@@ -7,7 +7,7 @@ import {
 } from '@aws-sdk/client-cloudformation';
 import { AlreadyExistsException, CreateAliasCommand, type KMSClient } from '@aws-sdk/client-kms';
 import { getNewVaultAlias } from '#core/aws/deployed-names.ts';
-import { defineError, ignoreError } from '#core/errors.ts';
+import { defineError, dropFailure } from '#core/errors.ts';
 import { createAwsClient } from '../clients/create-client.ts';
 import { buildClientOptions } from '../clients/request-handler.ts';
 import { translateAwsError } from '../clients/translate-error.ts';
@@ -51,5 +51,6 @@ export async function deleteSecondVaultStack(region: string, bucket: string, sig
 /** Takes the alias without which the construct creates no vault in this account and Region. Safe to repeat. */
 export async function blockNewVault(kms: KMSClient, network: string, key: string): Promise<void> {
   const command = new CreateAliasCommand({ AliasName: getNewVaultAlias(network), TargetKeyId: key });
-  await callKms(key, () => kms.send(command).catch(ignoreError(AlreadyExistsException)));
+  // oxlint-disable-next-line ledgerhold/no-dropped-failure -- an earlier call has taken the alias
+  await callKms(key, () => kms.send(command).catch(dropFailure(AlreadyExistsException)));
 }

@@ -1,7 +1,7 @@
 import { DescribeKeyCommand, KMSClient, type KMSClientConfig } from '@aws-sdk/client-kms';
 import { findDenial, isLimitOnCaller } from '#core/aws/denial.ts';
 import { type KmsKeyStatus, KmsUnavailable } from '#core/aws/kms.ts';
-import { ignoreError } from '#core/errors.ts';
+import { dropFailure } from '#core/errors.ts';
 import { memoize } from '#io/async/memoize.ts';
 import { parseArnRegion } from '../clients/arn-client.ts';
 import { createAwsClient } from '../clients/create-client.ts';
@@ -71,5 +71,6 @@ export function createKeyInspector(options: KMSClientConfig = {}): (key: string)
 
 /** Returns the ARN of the alias's target key. Undefined if the alias does not exist or access is denied. */
 export async function tryResolveKeyAliasToArn(client: KMSClient, alias: string): Promise<string | undefined> {
-  return (await describeKey(client, alias).catch(ignoreError(KmsKeyUnusable)))?.Arn;
+  // oxlint-disable-next-line ledgerhold/no-dropped-failure -- the callers then find the key by its description, or by its secrets
+  return (await describeKey(client, alias).catch(dropFailure(KmsKeyUnusable)))?.Arn;
 }

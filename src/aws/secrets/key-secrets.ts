@@ -1,7 +1,7 @@
 import { isUtf8 } from 'node:buffer';
 import { CreateSecretCommand, GetSecretValueCommand, SecretsManagerClient } from '@aws-sdk/client-secrets-manager';
 import { KeySecretUnreadable, type SecretVersion } from '#core/chain/key-secrets.ts';
-import { defineError, ignoreError } from '#core/errors.ts';
+import { defineError, dropFailure } from '#core/errors.ts';
 import { buildClientOptionsFor } from '../clients/arn-client.ts';
 import { createAwsClient } from '../clients/create-client.ts';
 import { buildClientOptions } from '../clients/request-handler.ts';
@@ -77,7 +77,8 @@ export async function createOrReadSecret(
   region: string,
   tags: Readonly<Record<string, string>>,
 ): Promise<string> {
-  const arn = await createSecret(name, { value: Buffer.from(text) }, region, tags).catch(ignoreError(SecretExists));
+  // oxlint-disable-next-line ledgerhold/no-dropped-failure -- the existing secret is read instead
+  const arn = await createSecret(name, { value: Buffer.from(text) }, region, tags).catch(dropFailure(SecretExists));
   if (arn !== undefined) return text;
   return readSecretValue(name, createAwsClient(SecretsManagerClient, buildClientOptions(region)));
 }

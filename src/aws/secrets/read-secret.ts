@@ -23,4 +23,4 @@ export async function readSecretValue(
   throw new SecretUnavailable(`the secret ${id} holds no text`, 'Store it as text, not as binary.');
 }
 
-export const SecretUnavailable = defineError('SecretUnavailable', 'external');
+export const SecretUnavailable = defineError('SecretUnavailable', { kind: 'external', means: 'unread' });

@@ -9,7 +9,7 @@ import {
   paginateDescribeOrderableDBInstanceOptions,
   type RDSClient,
 } from '@aws-sdk/client-rds';
-import { ignoreError } from '#core/errors.ts';
+import { dropFailure } from '#core/errors.ts';
 import { type DatedVersion, isSameMajorVersion, type VersionHistory } from '#core/restore/rds-versions.ts';
 import type { RdsRef } from '#core/snapshots/snapshots.ts';
 import { createRdsClient } from './client.ts';
@@ -32,8 +32,8 @@ export async function fetchVersionHistory(region: string, ref: RdsRef, deleted?:
 
   const resourceId = deleted ?? found.DbiResourceId ?? found.DbClusterResourceId;
   const list = () => callRds(ref.id, () => listSnapshots(client, ref, resourceId));
-  // Without the permission, the present version is the only one known.
-  const snapshots = (await list().catch(ignoreError(RdsRefused))) ?? [];
+  // oxlint-disable-next-line ledgerhold/no-dropped-failure -- without the permission, the present version is the only one known
+  const snapshots = (await list().catch(dropFailure(RdsRefused))) ?? [];
   const versions = snapshots.flatMap(toDatedVersion).toSorted((a, b) => a.at - b.at);
 
   const isUpgrading = isInMajorUpgrade(found, versions.at(-1));

@@ -5,7 +5,7 @@ import {
   DescribeSnapshotsCommand,
   type SnapshotInfo,
 } from '@aws-sdk/client-ec2';
-import { ignoreError } from '#core/errors.ts';
+import { dropFailure } from '#core/errors.ts';
 import { VOLUME_KEY } from '#core/rotation/node-keys.ts';
 import {
   type PendingSnapshot,
@@ -160,7 +160,7 @@ function createPendingSnapshot(
       signal.throwIfAborted();
       const found = await callEc2(`to describe ${snapshotId}`, () => deps.ec2.send(buildCommand())).catch(
         // oxlint-disable-next-line ledgerhold/no-dropped-failure -- the next round asks again
-        ignoreError(Ec2Unavailable),
+        dropFailure(Ec2Unavailable),
       );
       const [{ State, StateMessage = '', Progress = '' } = {}] = found?.Snapshots ?? [];
       if (State === 'completed') return;

@@ -173,7 +173,7 @@ export const ProbeResponse = z.union([
 ]);
 
 /** The probe cannot be invoked, or cannot get the credentials or the endpoint. This says nothing about the database. */
-export const ProbeUnavailable = defineCaptureFailure('ProbeUnavailable', 'external');
+export const ProbeUnavailable = defineCaptureFailure('ProbeUnavailable', { kind: 'external', means: 'unread' });
 
 /** The probe was not deployed for this node, component or instance. */
 export const ProbeRefused = defineCaptureFailure('ProbeRefused', 'refused');

@@ -16,7 +16,7 @@ export const MemberApiDenied = defineError('MemberApiDenied', 'usage');
 /** The request does not fit the member's state, or there were too many changes today. */
 export const MemberApiRefused = defineError('MemberApiRefused', 'refused');
 export const MemberApiUnreachable = defineError('MemberApiUnreachable', 'external');
-export const MemberNotRegistered = defineError('MemberNotRegistered', 'usage');
+export const MemberNotRegistered = defineError('MemberNotRegistered', { kind: 'usage', means: 'absent' });
 
 export type ApiAnswer<Id extends MemberRouteId> = z.infer<(typeof ROUTES)[Id]['answer']>;
 

@@ -145,6 +145,7 @@ export const getAgeLimitDeadline = (
 export class NoSafeSet extends LedgerholdError {
   override readonly name = 'NoSafeSet';
   readonly kind = 'refused';
+  override readonly means = 'absent';
   /** The message, line by line. */
   get lines(): readonly string[] {
     // oxlint-disable-next-line ledgerhold/no-message-search -- only lays the message out

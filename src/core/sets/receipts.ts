@@ -1,5 +1,12 @@
 import * as z from 'zod';
-import { defineError, type ErrorKind, type ErrorTexts, LedgerholdError } from '../errors.ts';
+import {
+  defineError,
+  type ErrorKind,
+  type ErrorMeaning,
+  type ErrorTexts,
+  type ErrorTraits,
+  LedgerholdError,
+} from '../errors.ts';
 import { attemptFields, ComponentName, Instant, Sha256 } from '../names.ts';
 import { PhysicalBackup, Reading } from './positions.ts';
 
@@ -89,11 +96,16 @@ export class CaptureFailed extends LedgerholdError {
 }
 
 /** Like `defineError`, for subclasses of `CaptureFailed`. */
-export const defineCaptureFailure = <Name extends string, Kind extends ErrorKind, Args extends unknown[] = ErrorTexts>(
+export const defineCaptureFailure = <
+  Name extends string,
+  Kind extends ErrorKind,
+  Args extends unknown[] = ErrorTexts,
+  Means extends ErrorMeaning | undefined = undefined,
+>(
   name: Name,
-  kind: Kind,
+  traits: ErrorTraits<Kind, Means>,
   texts?: (...args: Args) => ErrorTexts,
-) => defineError(name, kind, texts, CaptureFailed);
+) => defineError(name, traits, texts, CaptureFailed);
 
 /** Identifies one attempt at a backup. Each receipt must name it. */
 export interface RunIdentity {

@@ -51,4 +51,4 @@ export const parseComponentFromReferenceKey = (key: string): string =>
   key.slice(key.lastIndexOf('/') + 1, -REFERENCE_SUFFIX.length);
 
 /** RDS could not list or delete snapshots. */
-export const SnapshotsUnavailable = defineError('SnapshotsUnavailable', 'external');
+export const SnapshotsUnavailable = defineError('SnapshotsUnavailable', { kind: 'external', means: 'unread' });

@@ -31,7 +31,7 @@ export const DatabaseBusy = defineCaptureFailure(
 export class SnapshotInProgress extends DatabaseBusy {}
 
 /** The database cannot be captured, and waiting does not help. */
-export const SourceUnusable = defineCaptureFailure('SourceUnusable', 'usage');
+export const SourceUnusable = defineCaptureFailure('SourceUnusable', { kind: 'usage', means: 'absent' });
 
 export const SnapshotFailed = defineCaptureFailure('SnapshotFailed', 'external');
 

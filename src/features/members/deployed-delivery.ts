@@ -1,6 +1,6 @@
 import { buildMemberExecutionName, getDeliveryDispatchMachineName } from '#core/aws/deployed-names.ts';
 import { buildExecutionArn, buildExecutionName, ExecutionNameTaken } from '#core/aws/executions.ts';
-import { ignoreError } from '#core/errors.ts';
+import { dropFailure } from '#core/errors.ts';
 import { isAwsBucketDestination } from '#core/members/destination.ts';
 import type { Member } from '#core/members/members.ts';
 import type { OpenRegistry } from './registry.ts';
@@ -32,7 +32,8 @@ export async function openAwsDeliveryIfDeployed({
       const now = clock.now();
       if (changed === undefined) return executions.start(buildExecutionName('by', 'hand', now), {});
       const name = buildMemberExecutionName(changed.member, now, changed.n);
-      const started = await executions.start(name, {}).catch(ignoreError(ExecutionNameTaken));
+      // oxlint-disable-next-line ledgerhold/no-dropped-failure -- the execution of that name delivers this change
+      const started = await executions.start(name, {}).catch(dropFailure(ExecutionNameTaken));
       return started ?? buildExecutionArn(aws, machine, name);
     },
   };

@@ -2,7 +2,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { stringify } from 'yaml';
 import type { Config } from '#config/schema.ts';
 import { getStackName } from '#core/aws/deployed-names.ts';
-import { ignoreError } from '#core/errors.ts';
+import { dropFailure } from '#core/errors.ts';
 import { isAwsBucketDestination, type MemberDestination } from '#core/members/destination.ts';
 import { formatInvitationPage, type InvitationKind } from '#core/members/invitation.ts';
 import { isAwaited, type Member, MemberActRefused, MemberId } from '#core/members/members.ts';
@@ -86,7 +86,8 @@ async function findMemberApi({ config, stack, report }: Context): Promise<string
   if (aws === undefined || (stack ?? vault.s3) === undefined) return undefined;
   const { readStackOutputs, StackUnreadable } = await import('#aws/deployment/stack-config.ts');
   for (const name of [stack ?? [], getStackName(network, 'MemberApi')].flat()) {
-    const urls = await readStackOutputs(name, aws.region, 'MemberApiUrl').catch(ignoreError(StackUnreadable));
+    // oxlint-disable-next-line ledgerhold/no-dropped-failure -- it only looks for an address to put into the invitation
+    const urls = await readStackOutputs(name, aws.region, 'MemberApiUrl').catch(dropFailure(StackUnreadable));
     if (urls?.length === 1) return urls[0];
   }
   const message =

@@ -2,7 +2,7 @@ import { getChainCompanionNode } from '#config/chain/payloads.ts';
 import { isChainNode } from '#config/order.ts';
 import type { Config } from '#config/schema.ts';
 import { MAX_AWAITING_COPY } from '#core/decision/awaited.ts';
-import { ignoreError, runBestEffort } from '#core/errors.ts';
+import { dropFailure, runBestEffort } from '#core/errors.ts';
 import { assertSpaceForNextSet, DiskTooFull } from '#local/disk/free-space.ts';
 import { countAwaitingCopy } from '#vault/policy/awaiting-copy.ts';
 import { readBytesAddedByNewestSet } from '#vault/sets/newest.ts';
@@ -41,7 +41,8 @@ export async function makeRoomForBackup(ctx: PruneContext, node: string, signal:
   if (folder === undefined) return;
 
   const bytes = await readBytesAddedByNewestSet(vault, node);
-  const hasRoom = () => assertSpaceForNextSet(ctx.path(folder), bytes).then(() => true, ignoreError(DiskTooFull));
+  // oxlint-disable-next-line ledgerhold/no-dropped-failure -- a full disk is the answer
+  const hasRoom = () => assertSpaceForNextSet(ctx.path(folder), bytes).then(() => true, dropFailure(DiskTooFull));
 
   for (let limit = MAX_AWAITING_COPY - 1; limit >= 0; limit -= 1) {
     for (const name of selectNamedOrEnabledNodes(config, undefined).map(getExpiringName)) {

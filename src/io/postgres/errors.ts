@@ -3,30 +3,30 @@ import { formatLargeCount } from '#core/sets/comparison.ts';
 import { defineCaptureFailure } from '#core/sets/receipts.ts';
 import { FEATURE_NOT_SUPPORTED, type SqlRejection, SYNTAX_ERROR } from './sql-state.ts';
 
-export const WrongPassword = defineCaptureFailure('WrongPassword', 'usage');
+export const WrongPassword = defineCaptureFailure('WrongPassword', { kind: 'usage', means: 'unread' });
 
 /** A password command has failed, or no token can be signed. */
-export const PasswordUnavailable = defineCaptureFailure('PasswordUnavailable', 'external');
+export const PasswordUnavailable = defineCaptureFailure('PasswordUnavailable', { kind: 'external', means: 'unread' });
 
 /** The server does not allow this user or address, or needs another kind of login. */
-export const LoginRefused = defineCaptureFailure('LoginRefused', 'usage');
+export const LoginRefused = defineCaptureFailure('LoginRefused', { kind: 'usage', means: 'unread' });
 
 /** The server's certificate does not match the root certificate. */
-export const ServerNotVerified = defineCaptureFailure('ServerNotVerified', 'refused');
+export const ServerNotVerified = defineCaptureFailure('ServerNotVerified', { kind: 'refused', means: 'unread' });
 
-export const NoSuchDatabase = defineCaptureFailure('NoSuchDatabase', 'usage');
+export const NoSuchDatabase = defineCaptureFailure('NoSuchDatabase', { kind: 'usage', means: 'absent' });
 
 /** The address leads to a connection pooler. It shares connections, so our settings would affect other clients. */
-export const PoolerInBetween = defineCaptureFailure('PoolerInBetween', 'refused');
+export const PoolerInBetween = defineCaptureFailure('PoolerInBetween', { kind: 'refused', means: 'unread' });
 
 /** `pg_dump` can dump servers of its own major version and older ones, but not newer ones. */
 export const ToolOlderThanServer = defineCaptureFailure('ToolOlderThanServer', 'usage');
 
 /** The server does not answer, or is starting, stopping or full. */
-export const DatabaseUnavailable = defineCaptureFailure('DatabaseUnavailable', 'external');
+export const DatabaseUnavailable = defineCaptureFailure('DatabaseUnavailable', { kind: 'external', means: 'unread' });
 
 /** Another session holds a lock for longer than we wait. */
-export const TableLocked = defineCaptureFailure('TableLocked', 'external');
+export const TableLocked = defineCaptureFailure('TableLocked', { kind: 'external', means: 'unread' });
 
 /** A statement of the node waited for the dump's lock, so the dump was ended. */
 export const DumpGaveWay = defineCaptureFailure('DumpGaveWay', 'external');
@@ -35,10 +35,10 @@ export const DumpGaveWay = defineCaptureFailure('DumpGaveWay', 'external');
 export const TableChanged = defineCaptureFailure('TableChanged', 'external');
 
 /** The user may log in, but may not read everything that a dump needs. */
-export const DatabaseNotReadable = defineCaptureFailure('DatabaseNotReadable', 'external');
+export const DatabaseNotReadable = defineCaptureFailure('DatabaseNotReadable', { kind: 'external', means: 'unread' });
 
 /** A program of PostgreSQL failed for an unknown reason. The message has the end of its output. */
-export const PostgresToolFailed = defineCaptureFailure('PostgresToolFailed', 'external');
+export const PostgresToolFailed = defineCaptureFailure('PostgresToolFailed', { kind: 'external', means: 'unread' });
 
 /** `pg_dump` succeeded, but its dump is not complete. */
 export const DumpCutShort = defineCaptureFailure('DumpCutShort', 'external');
@@ -58,7 +58,7 @@ export const NotADump = defineError('NotADump', 'unknown', (what: string) => [
 /** A dump may be complete, but this software cannot read it. */
 export const UnsupportedDump = defineError(
   'UnsupportedDump',
-  'unknown',
+  { kind: 'unknown', means: 'absent' },
   (what: string, remedy = 'Read it with a pg_restore of the same version.') => [
     `the dump cannot be read here: ${what}`,
     remedy,

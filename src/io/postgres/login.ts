@@ -27,6 +27,7 @@ export async function connectWithCurrentLogin<T>(
       return await connect(current);
     } catch (error) {
       const mayChange = connection.readLogin !== undefined && current.password !== refused;
+      // oxlint-disable-next-line ledgerhold/no-dropped-failure -- the last attempt throws it
       if (!(error instanceof WrongPassword) || !mayChange || attempt === MAX_ATTEMPTS) throw error;
       refused = current.password;
       await setTimeout(ROTATION_MS);

@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto';
 import { readdir, rm, stat, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { ignoreError } from '#core/errors.ts';
+import { dropFailure } from '#core/errors.ts';
 import { ignoreMissingFile } from '#io/system/file-errors.ts';
 import { StateFolderUnwritable, writeInStateFolder } from './state-folder.ts';
 
@@ -24,7 +24,8 @@ export function createActivityCounter(folder: string): () => Promise<number> {
 
     renewedAt = performance.now();
     count = writeInStateFolder(folder, () => renewAndCount(folder, ownName))
-      .catch(ignoreError(StateFolderUnwritable))
+      // oxlint-disable-next-line ledgerhold/no-dropped-failure -- the count only divides a rate
+      .catch(dropFailure(StateFolderUnwritable))
       .then((counted) => counted ?? 1);
     return count;
   };

@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs';
 import { createConnection } from 'node:net';
 import { basename, dirname, isAbsolute, join, resolve } from 'node:path';
-import { getErrorCode, ignoreError } from '#core/errors.ts';
+import { dropFailure, getErrorCode } from '#core/errors.ts';
 import {
   getLastOptionValue,
   LightningdConfigUnreadable,
@@ -61,7 +61,8 @@ async function readFolderOptions(
   const start = [...args, `--lightning-dir=${dirname(folder)}`, `--network=${basename(folder)}`];
   const reading = readLightningdConfig({ args: start, home: folder, cwd: folder });
 
-  return (await reading.catch(ignoreError(LightningdConfigUnreadable)))?.options;
+  // oxlint-disable-next-line ledgerhold/no-dropped-failure -- the config is only a further place to look for the socket
+  return (await reading.catch(dropFailure(LightningdConfigUnreadable)))?.options;
 }
 
 /** Where an absolute path of lightningd leads on this machine: below the node's base folder if it runs in a container. */

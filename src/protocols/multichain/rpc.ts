@@ -1,5 +1,5 @@
 import type * as z from 'zod';
-import { ignoreError } from '#core/errors.ts';
+import { dropFailure } from '#core/errors.ts';
 import { MAX_NODE_RESPONSE_BYTES } from '#core/parsing/input-limits.ts';
 import { mapConcurrent } from '#io/async/map-concurrent.ts';
 import { getPacer } from '#io/async/pacer.ts';
@@ -32,7 +32,8 @@ export interface WalletRpc {
 
 /** For optional calls: resolves to undefined if the node rejects the call, for example because of `-rpcallowmethod`. */
 export async function ignoreRefusedCall<T>(call: Promise<T>): Promise<T | undefined> {
-  return call.catch(ignoreError(WalletCallFailed));
+  // oxlint-disable-next-line ledgerhold/no-dropped-failure -- the call is optional
+  return call.catch(dropFailure(WalletCallFailed));
 }
 
 /** The part of a node's config that RPC calls need. */

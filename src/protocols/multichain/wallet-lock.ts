@@ -40,6 +40,7 @@ async function needsUnlock(rpc: WalletRpc): Promise<boolean> {
   try {
     await rpc.call('dumpprivkey', ['no-address'], z.string());
   } catch (error) {
+    // oxlint-disable-next-line ledgerhold/no-dropped-failure -- the call is meant to fail, and its error is the answer
     if (error instanceof WalletLocked) return true;
     if (!(error instanceof WalletCallFailed)) throw error;
   }

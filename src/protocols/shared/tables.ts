@@ -3,10 +3,11 @@ import type { FactRow, Facts } from '#core/sets/facts.ts';
 import type { Reading } from '#core/sets/positions.ts';
 
 /** A database query gave an ambiguous result. The reading becomes `unknown`. */
-export const PositionUnclear = defineError('PositionUnclear', 'unknown', (message: string) => [
-  message,
-  'Check that this version of ledgerhold supports the version of the node.',
-]);
+export const PositionUnclear = defineError(
+  'PositionUnclear',
+  { kind: 'unknown', means: 'absent' },
+  (message: string) => [message, 'Check that this version of ledgerhold supports the version of the node.'],
+);
 
 /** The database is certainly not the one that the config means. */
 export const WrongDatabase = defineError('WrongDatabase', 'violation', (message: string) => [

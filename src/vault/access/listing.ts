@@ -1,4 +1,4 @@
-import { ignoreError } from '#core/errors.ts';
+import { dropFailure } from '#core/errors.ts';
 import { type Vault, VaultUnavailable, type VaultVersions } from '#core/vault.ts';
 import { mapConcurrent } from '#io/async/map-concurrent.ts';
 import { memoize } from '#io/async/memoize.ts';
@@ -33,7 +33,7 @@ export async function listFolderNames(
 
     // A policy may deny listings with a delimiter. An outage fails the next listing too.
     // oxlint-disable-next-line ledgerhold/no-dropped-failure -- the guess only saves time
-    const guessed = await vault.guessFolders?.(prefix).catch(ignoreError(VaultUnavailable));
+    const guessed = await vault.guessFolders?.(prefix).catch(dropFailure(VaultUnavailable));
     await mapConcurrent(guessed ?? [], findNextName);
   }
   return names;

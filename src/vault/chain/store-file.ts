@@ -1,5 +1,5 @@
 import { ChainRecord } from '#core/chain/chain.ts';
-import { ignoreError } from '#core/errors.ts';
+import { dropFailure } from '#core/errors.ts';
 import { toInstant } from '#core/names.ts';
 import { KeyTaken, type Vault } from '#core/vault.ts';
 import { noEncryption } from '#io/crypto/no-encryption.ts';
@@ -40,7 +40,8 @@ export async function storeChainFile(
   const options = { content: 'rlp', compress: file.compression, encryption: noEncryption, context: {} };
   const key = getChainFileKey(node, file.name);
   const storing = storeArtifact(vault, key, bytes, { ...options, ...(signal && { signal }) });
-  const stored = await storing.catch(ignoreError(KeyTaken));
+  // oxlint-disable-next-line ledgerhold/no-dropped-failure -- undefined tells the caller that the file exists
+  const stored = await storing.catch(dropFailure(KeyTaken));
   if (stored === undefined) return undefined;
   if (check !== undefined) await seals?.finish(check);
   const { blockBytes, ...range } = getVerifiedRange();

@@ -1,5 +1,5 @@
 import pLimit from 'p-limit';
-import { ignoreError } from '#core/errors.ts';
+import { dropFailure } from '#core/errors.ts';
 import type { Vault } from '#core/vault.ts';
 import { mapConcurrent } from '#io/async/map-concurrent.ts';
 import { filterConcurrent } from '../access/concurrency.ts';
@@ -82,7 +82,8 @@ async function copySmallObjects(pass: CopyPass, backups: readonly BackupToCopy[]
     pass.onObject(key, size);
   };
   const context = { ...pass, onObject, damaged: new Set<string>() };
-  await copyObjects(context, [...small, ...signatures]).catch(ignoreError(CopiesDiffer));
+  // oxlint-disable-next-line ledgerhold/no-dropped-failure -- the pass that follows reports the difference
+  await copyObjects(context, [...small, ...signatures]).catch(dropFailure(CopiesDiffer));
 }
 
 /** A chain's run also has the observations of the validators, which no manifest cites. */

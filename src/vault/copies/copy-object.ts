@@ -1,4 +1,4 @@
-import { defineError, ignoreError, LedgerholdError } from '#core/errors.ts';
+import { defineError, dropFailure, ignoreError, LedgerholdError } from '#core/errors.ts';
 import { Hold } from '#core/sets/hold.ts';
 import type { ColdKey } from '#core/storage/thaw.ts';
 import { ColdObject, KeyTaken, NoSuchKey, ObjectTooLarge, type Vault } from '#core/vault.ts';
@@ -162,7 +162,8 @@ async function copyByStreaming({ from, to, signal, progress }: CopyContext, { ke
     if (sha256 !== undefined && digest !== sha256) throw new CopyRefused([key]);
   };
   const verified = tapSha256(chunks, assertUnchanged, size);
-  return (await to.writeOnce(key, verified, signal).catch(ignoreError(CopyRefused)))?.size;
+  // oxlint-disable-next-line ledgerhold/no-dropped-failure -- undefined tells the caller that the source is damaged
+  return (await to.writeOnce(key, verified, signal).catch(dropFailure(CopyRefused)))?.size;
 }
 
 /** Compares both copies of an object. If the one in `from` is damaged, only adds the key to `damaged`. */

@@ -10,7 +10,7 @@ import {
   parseCopyPurpose,
   selectCopiesToKeep,
 } from '#core/copies/intermediate.ts';
-import { ignoreError } from '#core/errors.ts';
+import { dropFailure } from '#core/errors.ts';
 import { countSpareSnapshots } from '#core/snapshots/quota.ts';
 import { FAILED_STATUSES, MAX_STALL_SECONDS } from '#core/snapshots/rds.ts';
 import { ColdObject } from '#core/vault.ts';
@@ -61,9 +61,9 @@ async function isFinalCopyRecorded(copy: IntermediateCopy, pass: SnapshotPass): 
   const purpose = parseCopyPurpose(copy);
   if (purpose === undefined) return false;
 
-  // The poll of an unfinished copy reports a damaged document.
   const pending = await readPendingCopy(purpose.snapshot, pass).catch(
-    ignoreError(SnapshotNotCopied, NotADocument, UnknownFormat, ColdObject),
+    // oxlint-disable-next-line ledgerhold/no-dropped-failure -- the poll of an unfinished copy reports a damaged document
+    dropFailure(SnapshotNotCopied, NotADocument, UnknownFormat, ColdObject),
   );
   return pending === 'copied';
 }
@@ -128,7 +128,8 @@ export const deleteUnneededCopies = (
     if (hasFinalEnded) return true;
 
     const ageSeconds = getAgeSeconds(copy, pass);
-    const pending = await readPendingCopy(snapshot, pass).catch(ignoreError(SnapshotNotCopied));
+    // oxlint-disable-next-line ledgerhold/no-dropped-failure -- the poll of the copy reports this
+    const pending = await readPendingCopy(snapshot, pass).catch(dropFailure(SnapshotNotCopied));
     const isWanted = typeof pending === 'object' && pending.order.id === finalId;
     // If a failed copy were made again at once, it would look like progress, and no run would report it.
     if (isWanted && hasFailed(copy)) return ageSeconds > MAX_STALL_SECONDS;

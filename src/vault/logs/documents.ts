@@ -21,17 +21,19 @@ export interface Document<T> {
 }
 
 /** The document is damaged, or was not written by us. */
-export const NotADocument = defineError('NotADocument', 'violation', (message: string, remedy?: string) => [
-  message,
-  remedy ?? 'Compare the object with another copy of the vault.',
-]);
+export const NotADocument = defineError(
+  'NotADocument',
+  { kind: 'violation', means: 'absent' },
+  (message: string, remedy?: string) => [message, remedy ?? 'Compare the object with another copy of the vault.'],
+);
 export type NotADocument = InstanceType<typeof NotADocument>;
 
 /** The document has a newer format, or requires a feature, that this version does not know. */
-export const UnknownFormat = defineError('UnknownFormat', 'unknown', (message: string, remedy?: string) => [
-  message,
-  remedy ?? 'Use a newer version of ledgerhold.',
-]);
+export const UnknownFormat = defineError(
+  'UnknownFormat',
+  { kind: 'unknown', means: 'absent' },
+  (message: string, remedy?: string) => [message, remedy ?? 'Use a newer version of ledgerhold.'],
+);
 export type UnknownFormat = InstanceType<typeof UnknownFormat>;
 
 /** Undefined if there is no such key. Rejects with `NotADocument` or `UnknownFormat` if the document cannot be read. */

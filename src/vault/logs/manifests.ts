@@ -22,7 +22,7 @@ export type StoredManifest = Document<Manifest>;
  */
 export const NoSuchSet = defineError(
   'NoSuchSet',
-  'usage',
+  { kind: 'usage', means: 'absent' },
   (selector: string, known: readonly string[] = [], candidates: readonly string[] = []) => {
     if (candidates.length > 0) {
       return [

@@ -1,4 +1,4 @@
-import { ignoreError } from '#core/errors.ts';
+import { dropFailure } from '#core/errors.ts';
 import { countDaysSince } from '#core/evidence/due.ts';
 import type { VaultRole } from '#core/evidence/record.ts';
 import { listData } from '#core/kinds/kinds.ts';
@@ -205,7 +205,7 @@ async function describeSet(
 
   // The read of the backup reports an error, and the other backups must still be read.
   // oxlint-disable-next-line ledgerhold/no-dropped-failure -- the backup is tracked as `unknown`
-  const manifest = (await readManifestIfIntact(source.vault, node, seq).catch(ignoreError(VaultUnavailable)))?.value;
+  const manifest = (await readManifestIfIntact(source.vault, node, seq).catch(dropFailure(VaultUnavailable)))?.value;
   if (manifest === undefined) return track('unknown');
 
   // A cold list of chunks cannot be read.
@@ -214,7 +214,7 @@ async function describeSet(
   const files = artifacts.some(isCold)
     ? artifacts
     : // oxlint-disable-next-line ledgerhold/no-dropped-failure -- the backup is tracked as `unknown`
-      await listCitedObjects(vault, manifest).catch(ignoreError(VaultUnavailable));
+      await listCitedObjects(vault, manifest).catch(dropFailure(VaultUnavailable));
   if (files === undefined) return track('unknown');
 
   const bytes = files.reduce((sum, { size = 0 }) => sum + size, 0);

@@ -1,5 +1,5 @@
 import { type AuditRecord, type AuditRole, type Loss, listOpenLosses } from '#core/audit/audit.ts';
-import { ignoreError } from '#core/errors.ts';
+import { dropFailure } from '#core/errors.ts';
 import { getDataReadAt, getReadAt } from '#core/evidence/queries.ts';
 import type { Evidence } from '#core/evidence/record.ts';
 import { formatSetId } from '#core/names.ts';
@@ -147,7 +147,7 @@ async function listAuditRows(facts: ReportFacts): Promise<Row[]> {
   const fromFirst = await readAuditRecord({ vault: second, role: 'second', firstVault: vault }, trust);
   // The control for the second copy reports a vault that is unreachable.
   // oxlint-disable-next-line ledgerhold/no-dropped-failure -- the first vault's record of that audit stands in
-  const own = await readAuditRecord({ vault: second, role: 'own' }, trust).catch(ignoreError(VaultUnavailable));
+  const own = await readAuditRecord({ vault: second, role: 'own' }, trust).catch(dropFailure(VaultUnavailable));
   const ofSecond = own ?? fromFirst;
   if (ofSecond === undefined) return rows;
   return [...rows, buildRow('audit of the second vault', judgeAudit(facts, ofSecond, own ? 'own' : 'second'))];

@@ -18,7 +18,7 @@ const USE_ANOTHER_SET_REMEDY = 'Use another backup; `ledgerhold verify --all` sa
 /** The stored object differs from its receipt. */
 export const ArtifactDamaged = defineError(
   'ArtifactDamaged',
-  'violation',
+  { kind: 'violation', means: 'absent' },
   (
     key: string,
     why: string,

@@ -5,7 +5,7 @@ import { getIntervalSeconds } from '#config/sets/every.ts';
 import { advise, DEPLOY, setting } from '#core/checks/remedy.ts';
 import { type CheckFinding, toOkFinding, toWarnFinding } from '#core/checks/results.ts';
 import { FILE_COPY_LAG_SECONDS, MAX_COPY_LAG_SECONDS } from '#core/copies/copies.ts';
-import { ignoreError } from '#core/errors.ts';
+import { dropFailure } from '#core/errors.ts';
 import { listSnapshotReferences } from '#core/kinds/rds.ts';
 import { formatSeconds } from '#core/time/format-seconds.ts';
 import { mayExceed, suggestInterval } from '#core/time/schedule-fit.ts';
@@ -34,7 +34,7 @@ export async function checkCopyTime(
   const ofSnapshots = isOnAws ? await measureSnapshotCopies(vault, node.name) : undefined;
   // The vault of another account is closed to this one on purpose. The check `second-vault` reports any other cause.
   // oxlint-disable-next-line ledgerhold/no-dropped-failure -- the finding says "not measured"
-  const seconds = ofSnapshots ?? (await measureFileCopies(vault, second, node).catch(ignoreError(VaultUnavailable)));
+  const seconds = ofSnapshots ?? (await measureFileCopies(vault, second, node).catch(dropFailure(VaultUnavailable)));
   if (seconds === undefined)
     return [
       toOkFinding(`${node.name}: the time of a copy is not measured, because no recent copy can be read from here`),

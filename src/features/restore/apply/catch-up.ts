@@ -1,6 +1,6 @@
 import * as z from 'zod';
 import { isSetNode } from '#config/order.ts';
-import { ignoreError, LedgerholdError } from '#core/errors.ts';
+import { dropFailure, LedgerholdError } from '#core/errors.ts';
 import { formatBytes } from '#core/text/format-bytes.ts';
 import { formatCount } from '#core/text/format-count.ts';
 import { isSameVault, type Vault } from '#core/vault.ts';
@@ -234,7 +234,8 @@ async function takeCopy(job: Job, target: Target, given: Copy): Promise<Omit<Out
     lookupProtocol: getProtocol,
     readsOnce: request.dryRun !== true,
     progress: createCopyProgress(ctx, 'verified'),
-  }).catch(ignoreError(...(earlier === undefined ? [] : [CopyOnOldBranch])));
+    // oxlint-disable-next-line ledgerhold/no-dropped-failure -- a copy on an old branch adds nothing to the earlier history
+  }).catch(dropFailure(...(earlier === undefined ? [] : [CopyOnOldBranch])));
   // The vault has the earlier history already, which a later one must not replace.
   const plan = earlier !== undefined && setsBackupsAside(planned) ? undefined : planned;
   const leftOut = [...listLeftOut(plan), ...skipped];

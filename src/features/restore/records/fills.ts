@@ -1,4 +1,4 @@
-import { ignoreError, readOrElse } from '#core/errors.ts';
+import { dropFailure, readOrElse } from '#core/errors.ts';
 import { toInstant } from '#core/names.ts';
 import { isSameVault, type Vault } from '#core/vault.ts';
 import { memoizeSuccesses } from '#io/async/memoize.ts';
@@ -45,7 +45,8 @@ const ANSWER_SECONDS = 10;
 export async function tryFindOpenFill(ctx: Context): Promise<FillRecord | undefined> {
   const openFirst = () => openVault(ctx.config.vault, ctx);
   const find = () => readUnlessVaultLost(openFirst, () => findOpenFill(ctx));
-  return withTimeLimit(ANSWER_SECONDS, ctx.signal, find).catch(ignoreError(CheckTimedOut));
+  // oxlint-disable-next-line ledgerhold/no-dropped-failure -- a recovery must work without a first vault that does not answer
+  return withTimeLimit(ANSWER_SECONDS, ctx.signal, find).catch(dropFailure(CheckTimedOut));
 }
 
 export interface FillJournal {

@@ -1,5 +1,5 @@
 import { dirname, join } from 'node:path';
-import { ignoreError } from '#core/errors.ts';
+import { dropFailure } from '#core/errors.ts';
 import { type ChosenPart, goesBack, listRestoredParts, type NetworkPlan } from '#core/restore/network-plan.ts';
 import type { RestorePlan } from '#core/restore/plan.ts';
 import { listComponentRestores } from '#core/restore/restore-log.ts';
@@ -130,7 +130,8 @@ export async function readAdjacentNetworkPlan(
   nodePlanFile: string,
 ): Promise<NetworkPlan | undefined> {
   const file = join(dirname(nodePlanFile), plan.partOf ?? '');
-  const found = await readPlanFile(ctx, file).catch(ignoreError(UsageError, PlanUnreadable));
+  // oxlint-disable-next-line ledgerhold/no-dropped-failure -- a node's plan may have been copied without that of its network
+  const found = await readPlanFile(ctx, file).catch(dropFailure(UsageError, PlanUnreadable));
   const isOwn = found?.format === 'ledgerhold/network-restore-plan/1' && found.createdAt === plan.createdAt;
   return isOwn ? found : undefined;
 }

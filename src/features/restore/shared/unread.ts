@@ -10,29 +10,11 @@ import { DatabaseUnseen } from '../../shared/logins/database-access.ts';
 
 // How a recovery tells a fact that it could not read from a thing that is lost.
 
-/** Names and not classes, because some are defined beside the AWS SDK, which a recovery loads only if it needs it. */
-const UNREAD_ERRORS: ReadonlySet<string> = new Set([
-  'DatabaseNotReadable',
-  'DatabaseSilent',
-  'DatabaseUnavailable',
-  'LoginRefused',
-  'PasswordUnavailable',
-  'PoolerInBetween',
-  'PostgresToolFailed',
-  'ProbeUnavailable',
-  'SecretUnavailable',
-  'ServerNotVerified',
-  'SnapshotsUnavailable',
-  'TableLocked',
-  'VaultUnavailable',
-  'WrongPassword',
-]);
-
 /** Whether an error says nothing about what was asked. A node or a database server that is silent does: it is down. */
 export function isUnread(error: unknown): boolean {
   // A person answers for a database in RDS that this runner has never read, unless it is only full.
   if (error instanceof DatabaseUnseen) return isServerFullError(error);
-  return error instanceof LedgerholdError && UNREAD_ERRORS.has(error.name) && !isDatabaseGone(error);
+  return error instanceof LedgerholdError && error.means === 'unread' && !isDatabaseGone(error);
 }
 
 /**

@@ -62,6 +62,7 @@ export async function checkNodeWithoutPlan(
 async function prepareStoppedNode(ctx: Context, node: AnyNode): Promise<PreparedNode> {
   try {
     return await prepareSetNode(ctx, node).catch(async (error: unknown) => {
+      // oxlint-disable-next-line ledgerhold/no-dropped-failure -- the newest backup names the databases instead
       if (!(error instanceof DeploymentSilent)) throw error;
       return prepareNodeWithNewestSetFallback(ctx, node, await ctx.openVault());
     });

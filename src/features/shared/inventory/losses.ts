@@ -1,7 +1,7 @@
 import { isSecondVaultCopiedOnAws } from '#config/from-aws.ts';
 import { isSetNode } from '#config/order.ts';
 import { listOpenLosses } from '#core/audit/audit.ts';
-import { ignoreError, readOrElse } from '#core/errors.ts';
+import { dropFailure, readOrElse } from '#core/errors.ts';
 import type { RetentionPolicy } from '#core/sets/retention-policy.ts';
 import { quoteShellPath } from '#core/text/shell-quote.ts';
 import { isSameVault } from '#core/vault.ts';
@@ -138,7 +138,8 @@ export async function explainMissingBackups(ctx: VaultContext, hasFailed: boolea
   const search = (signal: AbortSignal) => auditNow({ ...first, signal }, last);
   const { audit } = isSuspect
     ? await search(ctx.signal)
-    : ((await withTimeLimit(SEARCH_TIMEOUT_SECONDS, ctx.signal, search).catch(ignoreError(CheckTimedOut))) ?? {});
+    : // oxlint-disable-next-line ledgerhold/no-dropped-failure -- the search only explains another check's failure
+      ((await withTimeLimit(SEARCH_TIMEOUT_SECONDS, ctx.signal, search).catch(dropFailure(CheckTimedOut))) ?? {});
   const hidden = audit?.losses.filter(({ changedAt, acceptedAt }) => changedAt !== undefined && !acceptedAt) ?? [];
   if (hidden.length === 0) return undefined;
   const { text, verify } = await describeLosses({ ...first, audit }, hidden, formatPublicKey(ctx));

@@ -8,7 +8,7 @@ import { sha256 } from '#io/crypto/digest.ts';
 export const DatabaseUnseen = defineError('DatabaseUnseen', 'unknown');
 
 /** A database in RDS has stopped answering a runner that could read it. The run waits for it. */
-export const DatabaseSilent = defineError('DatabaseSilent', 'external');
+export const DatabaseSilent = defineError('DatabaseSilent', { kind: 'external', means: 'unread' });
 
 /** What the runner of a recovery has learned about its access to the databases in RDS. */
 export interface DatabaseAccess {

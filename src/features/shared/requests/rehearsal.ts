@@ -1,4 +1,4 @@
-import { defineError, ignoreError } from '#core/errors.ts';
+import { defineError, dropFailure } from '#core/errors.ts';
 import type { Vault } from '#core/vault.ts';
 import { KeyFileUnusable } from '#local/keys/key-file-signer.ts';
 import { listKeyFingerprints } from '#vault/logs/trust.ts';
@@ -13,7 +13,8 @@ export const RehearsalOnly = defineError('RehearsalOnly', 'refused', (command: s
 /** The fingerprint of this machine's own key. Undefined if there is none, or if it is in KMS, where machines share it. */
 export async function readMachineKey(loaded: LoadedConfig): Promise<string | undefined> {
   if (loaded.config.signing.keyFile === undefined) return undefined;
-  return (await openSigner(loaded).catch(ignoreError(KeyFileUnusable)))?.fingerprint();
+  // oxlint-disable-next-line ledgerhold/no-dropped-failure -- a machine that cannot sign has no key of its own
+  return (await openSigner(loaded).catch(dropFailure(KeyFileUnusable)))?.fingerprint();
 }
 
 /** Whether only other keys have signed in the vault. Production would take this machine's records for forgeries. */

@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { getErrorMessage, ignoreError, LedgerholdError } from '#core/errors.ts';
+import { dropFailure, getErrorMessage, LedgerholdError } from '#core/errors.ts';
 import { type Instant, toInstant } from '#core/names.ts';
 import type { Clock, Progress, ReadPositions } from '#core/ports.ts';
 import {
@@ -190,7 +190,7 @@ async function storeWithFallback(attempt: Attempt, options: DumpOptions): Promis
       ranges.failure = `the dump by ranges failed: ${getErrorMessage(error)}`;
 
       // oxlint-disable-next-line ledgerhold/no-dropped-failure -- the dump's own error is thrown instead
-      const isSnapshotOpen = await snapshot.findChange('schemas').then(() => true, ignoreError(CaptureFailed));
+      const isSnapshotOpen = await snapshot.findChange('schemas').then(() => true, dropFailure(CaptureFailed));
       if (!isSnapshotOpen) throw error;
       await options.beforeRestart?.();
       options.onProgress?.({ bytes: 0, message: `starting again with one connection: ${getErrorMessage(error)}` });

@@ -1,4 +1,4 @@
-import { ignoreError, type LedgerholdError, tryRead } from '#core/errors.ts';
+import { dropFailure, type LedgerholdError, tryRead } from '#core/errors.ts';
 import { StandbyConflict } from '#core/replication/dump-standby.ts';
 import { CaptureFailed } from '#core/sets/receipts.ts';
 import { escapeInvisible } from '#core/text/printable.ts';
@@ -44,7 +44,7 @@ export async function explainDumpFailure(snapshot: Snapshot, error: unknown): Pr
   const change = isUndefinedNameState(getSqlState(error))
     ? 'a table or column was dropped or renamed'
     : // oxlint-disable-next-line ledgerhold/no-dropped-failure -- the dump's own error is returned instead
-      await snapshot.findChange('tables').catch(ignoreError(CaptureFailed));
+      await snapshot.findChange('tables').catch(dropFailure(CaptureFailed));
 
   return change === undefined ? error : createTableChangedError(snapshot, change, { cause: error });
 }

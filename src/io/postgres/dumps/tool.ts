@@ -1,5 +1,5 @@
 import { text } from 'node:stream/consumers';
-import { ignoreError } from '#core/errors.ts';
+import { dropFailure } from '#core/errors.ts';
 import { CaptureFailed } from '#core/sets/receipts.ts';
 import { maskCommand } from '#core/text/mask-command.ts';
 import type { Program, ProgramEnd } from '../../process/program.ts';
@@ -58,7 +58,7 @@ export async function requireCompatiblePgDump(
 export async function assertCompatiblePgDumpIfReachable(source: PostgresSource, options: ToolOptions): Promise<void> {
   const connection = parseConnection(source);
   // oxlint-disable-next-line ledgerhold/no-dropped-failure -- the capture checks this again
-  const version = await queryServerVersion(connection, options).catch(ignoreError(CaptureFailed));
+  const version = await queryServerVersion(connection, options).catch(dropFailure(CaptureFailed));
   if (version !== undefined) await requireCompatiblePgDump(connection, version, options);
 }
 

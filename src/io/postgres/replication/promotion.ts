@@ -24,7 +24,7 @@ export async function queryPromotionTimes(
     const [[at] = []] = await session.queryRows(TIMELINE_START_SQL);
     return typeof at === 'string' ? { at: toMilliseconds(at), to: toMilliseconds(to) } : undefined;
   } catch (error) {
-    // Services such as Aurora do not have these functions.
+    // oxlint-disable-next-line ledgerhold/no-dropped-failure -- services such as Aurora do not have these functions
     if (error instanceof PostgresToolFailed || error instanceof DatabaseNotReadable) return undefined;
     throw error;
   }

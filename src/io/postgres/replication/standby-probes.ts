@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { ignoreError } from '#core/errors.ts';
+import { dropFailure } from '#core/errors.ts';
 import { CaptureFailed } from '#core/sets/receipts.ts';
 import { readAllBytes } from '../../streams/chunks.ts';
 import type { Connection } from '../connection.ts';
@@ -38,7 +38,7 @@ export function countRecoveryConflicts(connection: Connection, options: ToolOpti
     return Number(await queryRequiredValue(session, sql));
   };
   // oxlint-disable-next-line ledgerhold/no-dropped-failure -- the count only explains another error
-  return count().catch(ignoreError(CaptureFailed));
+  return count().catch(dropFailure(CaptureFailed));
 }
 
 /** Up to PostgreSQL 14, the statistics may be half a second late. */

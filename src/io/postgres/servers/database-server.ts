@@ -305,6 +305,7 @@ async function tryApplySetting(database: string, setting: DatabaseSetting, openE
   try {
     for (const command of buildSettingCommands(database, setting)) await session.run(command);
   } catch (error) {
+    // oxlint-disable-next-line ledgerhold/no-dropped-failure -- `listSettingsMissingInTarget` finds the setting
     if (!(error instanceof DatabaseNotReadable || error instanceof PostgresToolFailed)) throw error;
   }
 }

@@ -1,7 +1,7 @@
 import { dirname, join } from 'node:path';
 import { parse, stringify } from 'yaml';
 import * as z from 'zod';
-import { ignoreError } from '#core/errors.ts';
+import { dropFailure } from '#core/errors.ts';
 import { NetworkName } from '#core/names.ts';
 import { VaultUnavailable } from '#core/vault.ts';
 import { assertConfigAbsent, writeNewConfig, writeProjectFiles } from '#features/setup/create-config.ts';
@@ -80,7 +80,7 @@ export async function createChartProject(ctx: DiscoveryContext, request: ChartRe
       );
     // Only the pod needs access to the bucket, and `doctor` checks it there.
     // oxlint-disable-next-line ledgerhold/no-dropped-failure -- only files are written here
-    if (await (await openVault(location, { path: String })).stat(FORMAT_KEY).catch(ignoreError(VaultUnavailable)))
+    if (await (await openVault(location, { path: String })).stat(FORMAT_KEY).catch(dropFailure(VaultUnavailable)))
       throw new FileExists(
         `the vault ${vault} has backups already`,
         'To recover from them, add --public-key FILE. Or name an empty vault.',

@@ -70,6 +70,7 @@ export async function findIdentities(
       (await fetchIdentities({ url, auth, registered: participant }, calls)).body.fill(0);
       return { url };
     } catch (error) {
+      // oxlint-disable-next-line ledgerhold/no-dropped-failure -- the warning says so
       if (!(error instanceof KeysNotGivenOut)) throw error;
       const message = `${name} does not export its keys, so they are backed up only inside the participant’s database. See docs/protocols/splice.md.`;
       ctx.report({ type: 'warning', message });

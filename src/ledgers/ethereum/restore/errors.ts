@@ -34,11 +34,15 @@ export const TestUnfinished = defineError('TestUnfinished', 'unknown', (block: n
 ]);
 
 /** The client's program or image is not installed. */
-export const ClientMissing = defineError('ClientMissing', 'usage', (program: string, remedy?: string) => [
-  `there is no ${program} to import the chain with`,
-  remedy ??
-    'Install the client and name it with --binary or the config’s `restore.binary`, or name its image as `restore.container`.',
-]);
+export const ClientMissing = defineError(
+  'ClientMissing',
+  { kind: 'usage', means: 'absent' },
+  (program: string, remedy?: string) => [
+    `there is no ${program} to import the chain with`,
+    remedy ??
+      'Install the client and name it with --binary or the config’s `restore.binary`, or name its image as `restore.container`.',
+  ],
+);
 
 export const OwnerUnreachable = defineError('OwnerUnreachable', 'usage', (uid: number) => [
   `the node’s container runs as user ${uid}, and only root can give the restored files to that user`,

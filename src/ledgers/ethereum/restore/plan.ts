@@ -1,7 +1,7 @@
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { type BlockFile, getEndBlock } from '#core/chain/chain.ts';
-import { ignoreError } from '#core/errors.ts';
+import { dropFailure } from '#core/errors.ts';
 import { formatSetId, toInstant } from '#core/names.ts';
 import type { ChainRestorePlan, PlannedChainFile } from '#core/restore/chain-plan.ts';
 import { type ListedStep, toListedStep } from '#core/restore/steps.ts';
@@ -318,7 +318,8 @@ function formatRunCommand({ ctx, request, file }: Planning, datadir: string): st
 async function readGenesisIfUsable({ client, genesis }: ClientSettings, overrides: ClientOverrides): Promise<unknown> {
   if (genesis === undefined) return undefined;
   const mustRead = client === 'quorum' || overrides.genesis === undefined;
-  return mustRead ? readGenesisJson(genesis) : readGenesisJson(genesis).catch(ignoreError(UsageError));
+  // oxlint-disable-next-line ledgerhold/no-dropped-failure -- the file may be on the client's machine
+  return mustRead ? readGenesisJson(genesis) : readGenesisJson(genesis).catch(dropFailure(UsageError));
 }
 
 /** If the import needs a modified genesis, writes it to `outputPath` and resolves to that path. */

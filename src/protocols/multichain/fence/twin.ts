@@ -1,4 +1,4 @@
-import { ignoreError, readOrElse } from '#core/errors.ts';
+import { dropFailure, readOrElse } from '#core/errors.ts';
 import type { NodePorts } from '../../contracts/fetched.ts';
 import { ignoreAbsentNode } from '../../shared/answers.ts';
 import { WrongChainName } from '../errors.ts';
@@ -34,7 +34,8 @@ export async function findOwnAddressUsedByOtherActiveNode(
         );
   const [twin] = twins.filter((address) => standby?.isPaused !== true || address !== standby.identity);
   if (twin !== undefined) return twin;
-  const old = await ignoreAbsentNode(readPeerState(node, node.replaces, ports)).catch(ignoreError(WrongChainName));
+  // oxlint-disable-next-line ledgerhold/no-dropped-failure -- a node of another chain is no twin
+  const old = await ignoreAbsentNode(readPeerState(node, node.replaces, ports)).catch(dropFailure(WrongChainName));
   return old !== undefined && !old.isPaused && ownedAddresses.has(old.identity) ? old.identity : undefined;
 }
 

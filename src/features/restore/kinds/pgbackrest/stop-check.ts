@@ -1,4 +1,4 @@
-import { ignoreError } from '#core/errors.ts';
+import { dropFailure } from '#core/errors.ts';
 import { formatIsoSeconds } from '#core/names.ts';
 import {
   correctStop,
@@ -67,8 +67,8 @@ export async function findReplayEnd(ctx: Context, server: PlannedServer, source:
   const shell = openServerShell(server, getServerOptions(ctx));
   const folders = [server.data, getManualRestoreFolder(server)];
   const time = formatIsoSeconds(server.at);
-  // Without a shell, the server itself is asked.
-  const folder = await findRestoredFolder(shell, folders, time).catch(ignoreError(ServerCommandFailed));
+  // oxlint-disable-next-line ledgerhold/no-dropped-failure -- without a shell, the server itself is asked
+  const folder = await findRestoredFolder(shell, folders, time).catch(dropFailure(ServerCommandFailed));
 
   if (folder === undefined) return { data: server.data, replayedTo: await queryReplayedPosition(source, ctx.childEnv) };
   return { data: folder, replayedTo: await readBranchPosition(shell, folder) };

@@ -73,6 +73,7 @@ async function retryWhileBusy<T>({ clock, signal }: Context, read: () => Promise
     try {
       return await read();
     } catch (error) {
+      // oxlint-disable-next-line ledgerhold/no-dropped-failure -- the last attempt throws it
       if (!(error instanceof CopyBusy && hasTimeToRestore(began, clock.now()))) throw error;
     }
   }

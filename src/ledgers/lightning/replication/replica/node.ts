@@ -3,7 +3,7 @@ import { existsSync, mkdirSync, statSync } from 'node:fs';
 import type { FileHandle } from 'node:fs/promises';
 import { hostname } from 'node:os';
 import { join } from 'node:path';
-import { ignoreError, LedgerholdError, tryOrUndefined } from '#core/errors.ts';
+import { dropFailure, LedgerholdError, tryOrUndefined } from '#core/errors.ts';
 import { UNFINISHED_SUFFIX } from '#io/system/replace-file.ts';
 import { findInsertedNodeId, tryReadDatabaseVars } from '../database-vars.ts';
 import { TargetAway, WriteRefused } from '../errors.ts';
@@ -262,7 +262,8 @@ export class ReplicatedNode {
   /** Rejects with `WriteRefused` if the log has this version, with other rows than the uploaded database. */
   async #assertUploadMatchesLog(version: number): Promise<void> {
     if (!(this.#log instanceof WriteLog) || version !== this.#log.newest) return;
-    const table = await this.maintenance.findDifferentTable(this.uploadPath).catch(ignoreError(RebuildFailed));
+    // oxlint-disable-next-line ledgerhold/no-dropped-failure -- the upload replaces a log that cannot be rebuilt
+    const table = await this.maintenance.findDifferentTable(this.uploadPath).catch(dropFailure(RebuildFailed));
     if (table !== undefined) throw createRowMismatchError(version, table);
   }
 

@@ -95,7 +95,7 @@ async function askForShippedVault({ connect }: LocalNode): Promise<string | unde
     await using replica = await connect();
     return getShippedVaultUrl(await replica.status());
   } catch (error) {
-    // The restore reports an unreachable replica.
+    // oxlint-disable-next-line ledgerhold/no-dropped-failure -- the restore reports an unreachable replica
     if (error instanceof TargetAway || error instanceof OtherReplica) return undefined;
     throw error;
   }

@@ -47,10 +47,14 @@ export interface EntryLink {
 }
 
 /** An entry was modified, or signed with another key. */
-export const EntryDamaged = defineError('EntryDamaged', 'violation', (key: string, why: string) => [
-  `${key} cannot be trusted: ${why}`,
-  'Do not restore from this vault. Find out who can write to it.',
-]);
+export const EntryDamaged = defineError(
+  'EntryDamaged',
+  { kind: 'violation', means: 'absent' },
+  (key: string, why: string) => [
+    `${key} cannot be trusted: ${why}`,
+    'Do not restore from this vault. Find out who can write to it.',
+  ],
+);
 
 export async function createSignedEntry(
   fields: Omit<Header, 'format' | 'payload' | 'key'>,
