@@ -1,5 +1,5 @@
 # The image of `ledgerhold`: docker build --tag ledgerhold .
-# BASE needs Debian's apt, Node.js 26 and npm.
+# BASE needs Debian's apt, Node.js 26.14 or later, and npm.
 ARG BASE=default
 # Debian 13 has kubectl 1.32, and Debian 12 only 1.20. Dependabot follows this line, but no variable.
 FROM node:26-trixie-slim AS default
@@ -7,7 +7,7 @@ FROM node:26-trixie-slim AS default
 FROM ${BASE} AS build
 WORKDIR /opt/ledgerhold
 COPY package.json package-lock.json ./
-# No package needs its install script here, and one of them would download a second Node.js.
+# No package needs its install script here, and our own need the sources.
 RUN npm ci --ignore-scripts --no-audit --no-fund
 COPY . .
 RUN node scripts/build.ts && chmod 755 dist/ledgerhold.js

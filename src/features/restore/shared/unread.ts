@@ -1,9 +1,7 @@
-import { ProbeRefused } from '#core/aws/probe.ts';
 import { LedgerholdError, readOrElse, tryRead } from '#core/errors.ts';
 import { DONE, notDone, type StepCheck } from '#core/restore/steps.ts';
 import type { Vault } from '#core/vault.ts';
 import { withRetry } from '#io/async/retry.ts';
-import { DatabaseNotReadable } from '#io/postgres/errors.ts';
 import { isDatabaseGone, isServerFullError } from '#io/postgres/failures.ts';
 import { pause } from '#local/timers.ts';
 import { FORMAT_KEY } from '#vault/layout/layout.ts';
@@ -12,29 +10,11 @@ import { DatabaseUnseen } from '../../shared/logins/database-access.ts';
 
 // How a recovery tells a fact that it could not read from a thing that is lost.
 
-/** Names and not classes, because some are defined beside the AWS SDK, which a recovery loads only if it needs it. */
-const UNREAD_ERRORS: ReadonlySet<string> = new Set([
-  'DatabaseNotReadable',
-  'DatabaseSilent',
-  'DatabaseUnavailable',
-  'LoginRefused',
-  'PasswordUnavailable',
-  'PoolerInBetween',
-  'PostgresToolFailed',
-  'ProbeUnavailable',
-  'SecretUnavailable',
-  'ServerNotVerified',
-  'SnapshotsUnavailable',
-  'TableLocked',
-  'VaultUnavailable',
-  'WrongPassword',
-]);
-
 /** Whether an error says nothing about what was asked. A node or a database server that is silent does: it is down. */
 export function isUnread(error: unknown): boolean {
   // A person answers for a database in RDS that this runner has never read, unless it is only full.
   if (error instanceof DatabaseUnseen) return isServerFullError(error);
-  return error instanceof LedgerholdError && UNREAD_ERRORS.has(error.name) && !isDatabaseGone(error);
+  return error instanceof LedgerholdError && error.means === 'unread' && !isDatabaseGone(error);
 }
 
 /**
@@ -61,10 +41,6 @@ export function assertLoginWorks(seen: StepCheck): void {
 /** Whether a database is gone, or is in RDS and has no route or login from here. One that refuses the login is neither. */
 export const isOutOfReach = (error: unknown): boolean =>
   isDatabaseGone(error) || (error instanceof DatabaseUnseen && !isUnread(error.cause));
-
-/** Whether a login or an older probe may not ask this one question, so that no repeat helps. */
-export const isRefusedQuestion = (failure: LedgerholdError): boolean =>
-  failure instanceof DatabaseNotReadable || failure.cause instanceof ProbeRefused;
 
 /** For `catch`: gives undefined if the database is out of reach, and throws any other error. */
 export function ignoreOutOfReach(error: unknown): undefined {
