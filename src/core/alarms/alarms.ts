@@ -168,7 +168,7 @@ export const ALARMS = {
   },
   DISK_TOO_FULL: {
     level: 'notify',
-    means: 'a run did not start, because the vault’s disk has no room for its backup',
+    means: 'the vault’s disk has no room for the next three backups; if one does not fit, it is not started',
     serve: true,
   },
   RETENTION_FAILED: {

@@ -2,11 +2,13 @@ import { stat, statfs } from 'node:fs/promises';
 import { dirname, resolve } from 'node:path';
 import { ignoreMissing, translateDiskErrors } from './disk-errors.ts';
 
-/** Free bytes for this user on the disk of `path`, which need not exist yet. Rejects with `VaultUnavailable`. */
-export async function readFreeBytes(path: string): Promise<number> {
-  const { bavail, bsize } = await translateDiskErrors(path, statfs(await findNearestExistingPath(path)));
-  return bavail * bsize;
+/** The disk of `path`, which need not exist yet, in bytes. `free` is for this user. Rejects with `VaultUnavailable`. */
+export async function readDiskSpace(path: string): Promise<{ readonly free: number; readonly size: number }> {
+  const { bavail, blocks, bsize } = await translateDiskErrors(path, statfs(await findNearestExistingPath(path)));
+  return { free: bavail * bsize, size: blocks * bsize };
 }
+
+export const readFreeBytes = async (path: string): Promise<number> => (await readDiskSpace(path)).free;
 
 /** Whether both paths are on one file system, so that one disk failure loses both. They need not exist yet. */
 export async function isSameFileSystem(a: string, b: string): Promise<boolean> {

@@ -2,12 +2,25 @@ import type { FileHandle } from 'node:fs/promises';
 import { splitIntoBlocks } from '#vault/transfer/blocks.ts';
 import { withPooledBuffer } from '../disk/block-buffers.ts';
 import { translateDiskErrors } from '../disk/disk-errors.ts';
+import { assertHeadroom } from '../disk/free-space.ts';
 import type { FolderTree } from './folder-tree.ts';
 
 /** Bytes between two flushes while a file is written, so that little is left to flush at its end. */
 const SYNC_INTERVAL_BYTES = 8 * 1024 * 1024;
 
-/** Returns a writer that stores `body` durably. It rejects with the body's error or the abort reason. */
+/** Returns a writer that stores a small record durably. It may use the last byte of the disk: retention needs that. */
+export const createRecordWriter =
+  (tree: FolderTree, body: Uint8Array) =>
+  async (file: FileHandle): Promise<object> => {
+    await translateDiskErrors(tree.root, writeAll(file, body));
+    await translateDiskErrors(tree.root, file.sync());
+    return {};
+  };
+
+/**
+ * Returns a writer that stores `body` durably, and leaves the nodes their headroom on the disk. It rejects with the
+ * body's error or the abort reason.
+ */
 export const createDurableWriter =
   (tree: FolderTree, body: AsyncIterable<Uint8Array>, signal: AbortSignal = AbortSignal.any([])) =>
   (file: FileHandle): Promise<{ readonly size: number }> =>
@@ -39,7 +52,7 @@ async function writeAndSync(
         // Avoids an unhandled rejection. A failed flush is kept, and awaited at the end.
         flushing.catch(() => {});
       }
-      writing = translateDiskErrors(tree.root, writeAll(file, block));
+      writing = writeBlockIfRoom(tree, file, block);
       // Avoids an unhandled rejection. The next iteration awaits the write.
       writing.catch(() => {});
       size += block.length;
@@ -53,6 +66,12 @@ async function writeAndSync(
   await translateDiskErrors(tree.root, file.sync());
   signal.throwIfAborted();
   return { size };
+}
+
+async function writeBlockIfRoom(tree: FolderTree, file: FileHandle, block: Uint8Array): Promise<void> {
+  tree.backupBytes += block.length;
+  await assertHeadroom(tree.root, tree.backupBytes, block.length);
+  await translateDiskErrors(tree.root, writeAll(file, block));
 }
 
 /** Writes the block in as few calls as possible: each one waits for a thread of the pool. */

@@ -27,6 +27,8 @@ export interface FolderTree {
   readonly lookups: Map<string, Promise<string | undefined>>;
   /** The vault root with symbolic links resolved, as of the last check. Undefined before the first. */
   real: string | undefined;
+  /** The bytes of backups that were written through this tree, which is opened for each run. Records do not count. */
+  backupBytes: number;
   /** Rejects if the vault root must not be used. Called whenever no folder below it is known to exist. */
   readonly guard: () => Promise<void>;
   readonly convertFileTime: ConvertFileTime;
@@ -42,6 +44,7 @@ export const createFolderTree = (
   syncs: new Map(),
   lookups: new Map(),
   real: undefined,
+  backupBytes: 0,
   guard: assertRootUsable,
   convertFileTime,
 });

@@ -4,12 +4,11 @@ import { pathToFileURL } from 'node:url';
 import type { ConvertFileTime } from '#core/ports.ts';
 import { KeyTaken, type Vault, type VaultJanitor, VaultUnavailable } from '#core/vault.ts';
 import { hashStream } from '#io/crypto/hash-stream.ts';
-import { toByteStream } from '#io/streams/chunks.ts';
 import { readSmallObject } from '#vault/access/get-small.ts';
 import { UNFINISHED } from '#vault/layout/keys.ts';
 import { ignoreMissing } from '../disk/disk-errors.ts';
 import { RESERVE } from '../disk/reserve.ts';
-import { createDurableWriter } from './folder-fill.ts';
+import { createDurableWriter, createRecordWriter } from './folder-fill.ts';
 import { listObjects, readObject, statObject } from './folder-read.ts';
 import {
   createFolderTree,
@@ -49,8 +48,7 @@ async function assertFolderNotVanished(path: string, seenNames: Set<string>): Pr
 export function createTreeVault(tree: FolderTree): Vault {
   return {
     url: pathToFileURL(tree.root).href,
-    putOnce: async (key, body) =>
-      (await writeObjectIfAbsent(tree, key, createDurableWriter(tree, toByteStream(body)))) !== undefined,
+    putOnce: async (key, body) => (await writeObjectIfAbsent(tree, key, createRecordWriter(tree, body))) !== undefined,
     writeOnce: async (key, body, signal) => {
       const written = await writeObjectIfAbsent(tree, key, async (file) => {
         const hashed = hashStream(body);

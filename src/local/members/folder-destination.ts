@@ -17,7 +17,9 @@ import { getStuckCalls } from '#io/threads/stuck-calls.ts';
 import { InvalidKey, UNFINISHED } from '#vault/layout/keys.ts';
 import { systemTimer, type Timer, withIdleTimeout } from '#vault/members/idle-timeout.ts';
 import { toMemberError } from '#vault/members/store-destination.ts';
+import { readFreeBytes } from '../disk/disk.ts';
 import { hasDiskFullCode, ignoreMissing, translateDiskErrors } from '../disk/disk-errors.ts';
+import { MAX_HEADROOM_BYTES } from '../disk/free-space.ts';
 import { resolveRealPath } from '../disk/real-path.ts';
 import { createDurableWriter } from '../folder/folder-fill.ts';
 import { createFolderTree, type FolderTree } from '../folder/folder-tree.ts';
@@ -172,13 +174,9 @@ async function putDeliverable(
   };
   try {
     signal.throwIfAborted();
-    const written = await writeObjectIfAbsent(
-      tree,
-      item.key,
-      files?.isSmallUncachedFile(item) === true
-        ? copyFromVault
-        : createDurableWriter(tree, streamBodyRecordingErrors(), signal),
-    );
+    const mayCopy = files?.isSmallUncachedFile(item) === true && (await hasAmpleSpace(tree, item));
+    const write = mayCopy ? copyFromVault : createDurableWriter(tree, streamBodyRecordingErrors(), signal);
+    const written = await writeObjectIfAbsent(tree, item.key, write);
     if (written !== undefined) return { outcome: 'written' };
   } catch (error) {
     if (error === sourceError || signal.aborted) throw error;
@@ -188,6 +186,13 @@ async function putDeliverable(
   if (existing === item.sha256) return { outcome: 'same' };
   throw new MemberRefused(createTamperedFault(vault.url, item.key));
 }
+
+/** Four files for each of 16 members whose folders are on one disk. */
+const CONCURRENT_COPIES = 64;
+
+/** Unlike a stream, the kernel's copy cannot stop at the headroom of the nodes. */
+const hasAmpleSpace = async (tree: FolderTree, { size }: Deliverable): Promise<boolean> =>
+  (await readFreeBytes(tree.root)) >= MAX_HEADROOM_BYTES + CONCURRENT_COPIES * size;
 
 /** Rewords a vault's full-disk error for a member's folder. Returns undefined for any other error. */
 export function toMemberDiskFullError(error: unknown, url: string): MemberUnavailable | undefined {

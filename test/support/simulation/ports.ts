@@ -32,7 +32,7 @@ import { assertDiskStillMounted, openVaultToFill } from '#features/shared/vaults
 import { createChainVerifier } from '#features/verify/chain-verifier.ts';
 import { openCheckpointsIfOwnVault } from '#features/verify/checkpoints.ts';
 import { sha256 } from '#io/crypto/digest.ts';
-import { assertSpaceForNextSet } from '#local/disk/free-space.ts';
+import { assertSpaceForNextSet, readBackupSpace } from '#local/disk/free-space.ts';
 import { withHangingDiskGuard } from '#local/disk/hanging-disk.ts';
 import { refillReserveFile } from '#local/disk/reserve.ts';
 import { createFolderJanitor, createFolderVault } from '#local/folder/folder-vault.ts';
@@ -103,6 +103,7 @@ function installMachine(): void {
   replaceFunction(withOnceLock, () => (_, work) => work());
   replaceFunction(assertDiskStillMounted, () => doNothing);
   replaceFunction(assertSpaceForNextSet, () => doNothing);
+  replaceFunction(readBackupSpace, () => async () => ({ free: 1e12, headroom: 0 }));
   replaceFunction(refillReserveFile, () => doNothing);
   replaceFunction(probeStateFolder, () => doNothing);
   replaceFunction(assertSeparateFolder, () => doNothing);

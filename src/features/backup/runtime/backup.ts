@@ -1,4 +1,5 @@
 import { addAbortListener } from 'node:events';
+import { runBestEffort } from '#core/errors.ts';
 import type { Signer } from '#core/ports.ts';
 import type { Run } from '#core/sets/run.ts';
 import type { OutputsOf } from '#core/step.ts';
@@ -19,8 +20,10 @@ import { sealManifest } from '#lambdas/seal-manifest/contract.ts';
 import { run as runSealManifest, type SealManifestPorts } from '#lambdas/seal-manifest/run.ts';
 import { startCapture } from '#lambdas/start-capture/contract.ts';
 import { run as runStartCapture } from '#lambdas/start-capture/run.ts';
+import { isVaultDiskFullError } from '#local/disk/reserve.ts';
 import type { LocalCaptures } from '../capture/captures.ts';
 import { createGivenUpError } from './errors.ts';
+import { removeFilesOfFailedAttempt } from './full-disk.ts';
 import type { RuntimeEvent } from './local-step.ts';
 import { createLocalWorkflowRuntime, defineLocalStep, type WorkflowOptions } from './runtime.ts';
 
@@ -48,6 +51,11 @@ export function createBackupRuntime(definition: unknown, ports: BackupPorts, onE
     backup: async (run: Run, options: WorkflowOptions): Promise<BackupState> => {
       try {
         return (await workflow.run({ run }, options)) as BackupState;
+      } catch (error) {
+        // The step `failRun` has stopped the captures. Retention deletes what this leaves.
+        if (isVaultDiskFullError(error))
+          await runBestEffort(() => removeFilesOfFailedAttempt(ports.vault, run, options.executionId));
+        throw error;
       } finally {
         await ports.captures.stop(options.signal?.reason);
       }

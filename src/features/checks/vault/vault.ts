@@ -4,17 +4,23 @@ import { isSecondVaultCopiedOnAws } from '#config/from-aws.ts';
 import type { VaultLocation } from '#config/schema.ts';
 import { AUDITS_PREFIX } from '#core/audit/audit.ts';
 import { advise, setting } from '#core/checks/remedy.ts';
-import { type CheckFinding, toFailFinding, toOkFinding, toWarnFinding } from '#core/checks/results.ts';
+import {
+  type CheckFinding,
+  checkUnlessUnread,
+  toFailFinding,
+  toOkFinding,
+  toWarnFinding,
+} from '#core/checks/results.ts';
+import { getSetBytes } from '#core/sets/chunks.ts';
 import { ForeignVault } from '#core/storage/foreign-vault.ts';
 import { formatBytes } from '#core/text/format-bytes.ts';
 import { VaultUnavailable } from '#core/vault.ts';
-import { readFreeBytes } from '#local/disk/disk.ts';
 import { ignoreOrTranslateDiskErrors } from '#local/disk/disk-errors.ts';
+import { describeHeadroom, readBackupSpace } from '#local/disk/free-space.ts';
 import { getBucketSettings } from '#stores/kinds.ts';
 import { mapNodes } from '#vault/access/concurrency.ts';
 import { FORMAT_KEY } from '#vault/layout/layout.ts';
 import { readFormatBytes, readVaultFormat } from '#vault/logs/format.ts';
-import { readBytesAddedByNewestSet } from '#vault/sets/newest.ts';
 import { isReadOnly, openStore } from '../../shared/vaults.ts';
 import { toEndlessVersionsFinding } from '../aws/bucket.ts';
 import type { Check, CheckContext } from '../check.ts';
@@ -146,39 +152,43 @@ const toEmptyVaultFinding = (url: string, isWritable: boolean): CheckFinding =>
         'Run `ledgerhold backup`.',
       );
 
-/** Checks that the vault's disk has room for the next set. */
+/** Checks that the vault's disk has room for the next three backups of every node. */
 export const diskCheck: Check = {
   id: 'disk',
   title: 'free disk',
   run: async (ctx) => {
     const { folder } = ctx.config.vault;
-    if (folder === undefined) return [];
-    const free = await readFreeBytes(ctx.path(folder));
-    const last = await sumNewestSetSizes(ctx);
-    const room = `${formatBytes(free)} free for the vault`;
-    if (last === undefined) return [toOkFinding(`${room}; the size of a backup is known after the first one`)];
-    const text = `${room}; the newest backups need ${formatBytes(last)}`;
-    if (free < last)
-      return [
-        toFailFinding(
-          'DISK_FULL',
-          text,
-          advise`Free space, move the vault, or keep fewer backups (${setting('retention')}).`,
-        ),
-      ];
-    return [
-      free < last * 3
-        ? toWarnFinding('DISK_LOW', text, 'Three more backups do not fit: free space, or keep fewer backups.')
-        : toOkFinding(text),
-    ];
+    if (folder === undefined || isReadOnly(ctx.config.vault)) return [];
+    // Other checks raise the alarms for a vault that is damaged or away.
+    return checkUnlessUnread('the space for the next backups', () => checkDiskSpace(ctx, ctx.path(folder)));
   },
 };
 
-/** The size of the newest sets of all nodes together; undefined if there is none. */
-async function sumNewestSetSizes({ vault, nodes }: CheckContext): Promise<number | undefined> {
-  let bytes: number | undefined;
-  for (const size of await mapNodes(nodes, ({ node }) => readBytesAddedByNewestSet(vault, node.name))) {
-    if (size !== undefined) bytes = (bytes ?? 0) + size;
-  }
-  return bytes;
+async function checkDiskSpace(ctx: CheckContext, folder: string): Promise<CheckFinding[]> {
+  const last = await sumNewestBackupSizes(ctx);
+  const { free, headroom } = await readBackupSpace(folder, 3 * last);
+  const room = `${formatBytes(free)} free for the vault`;
+  if (last === 0) return [toOkFinding(`${room}; the size of a backup is known after the first one`)];
+
+  const need = `${room}; the newest backups need ${formatBytes(last)}`;
+  if (free >= 3 * last + headroom) return [toOkFinding(need)];
+
+  const text = `${need}${describeHeadroom(headroom)}`;
+  const remedy = advise`Free space, move the vault, or keep fewer backups (${setting('retention')}).`;
+  const finding =
+    free < last + headroom
+      ? toFailFinding('DISK_FULL', text, remedy)
+      : toWarnFinding('DISK_LOW', `${text}. Three more backups do not fit`, remedy);
+  return [{ ...finding, alarm: 'DISK_TOO_FULL' }];
+}
+
+/** What the newest set or chain file of each node has added to the vault. */
+async function sumNewestBackupSizes({ reads, setNodes, chains }: CheckContext): Promise<number> {
+  const ofSets = await mapNodes(setNodes, async ({ name }) => {
+    const { last } = await reads.readNodeStatus(name);
+    return last === undefined ? 0 : getSetBytes(last.value, 'bytesAdded');
+  });
+  const ofChains = await mapNodes(chains, async ({ name }) => (await reads.readChainState(name)).last?.value.file.size);
+
+  return [...ofSets, ...ofChains].reduce((sum: number, bytes = 0) => sum + bytes, 0);
 }

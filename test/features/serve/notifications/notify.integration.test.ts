@@ -19,7 +19,6 @@ import {
 } from '#features/serve/notifications/notify.ts';
 import { createGuardedHttp } from '#io/http/http.ts';
 import { createOriginAllowlist } from '#io/http/http-guard.ts';
-import { assertSpaceForNextSet, DiskTooFull } from '#local/disk/free-space.ts';
 import { createJsonStore } from '#local/state/json-store.ts';
 import { FakeTime } from '#test/fakes/fake-time.ts';
 import { captureRejection } from '#test/support/errors.ts';
@@ -303,14 +302,5 @@ describe('alarm notifications', () => {
     await alarms.sync([], () => false, signal);
     await alarms.flush(signal);
     expect(hook.sent).toEqual(['a cleared']);
-  });
-});
-
-describe('the free space check', () => {
-  test('a backup requires free disk space of 1.2 times the previous backup’s size', async () => {
-    await assertSpaceForNextSet(dir, undefined, async () => 0);
-    await assertSpaceForNextSet(dir, 100, async () => 120);
-    await expect(assertSpaceForNextSet(dir, 100, async () => 119)).rejects.toThrow(DiskTooFull);
-    await assertSpaceForNextSet(join(dir, 'not', 'yet', 'there'), 1);
   });
 });
