@@ -15,6 +15,7 @@ export const Notice = z.object({
     'WALLET_USER_LOCKED_OUT',
     'WALLET_PARTY_UNKNOWN',
     'WALLET_NOT_RECOVERED',
+    'SPOOL_OFF',
   ]),
   node: z.string(),
   message: z.string(),

@@ -1,5 +1,3 @@
-import { readFileSync } from 'node:fs';
-import { join } from 'node:path';
 import { getErrorMessage, ignoreError } from '#core/errors.ts';
 import type { Vault } from '#core/vault.ts';
 import { KeyFileUnusable } from '#local/keys/key-file-signer.ts';
@@ -8,7 +6,7 @@ import type { Checkpoints } from '#vault/verify/checkpoint.ts';
 import { openSigner } from '../shared/config.ts';
 import type { VaultContext } from '../shared/context.ts';
 import { findConfigStateFolders } from '../shared/state.ts';
-import { PACKAGE_ROOT } from '../shared/system/package-root.ts';
+import { readPackageVersion } from '../shared/system/package-root.ts';
 
 /**
  * Opens the checkpoints of the config's own vault. Undefined for another vault or other keys, because a checkpoint is
@@ -36,9 +34,4 @@ export async function openCheckpointsIfOwnVault(
         ctx.report({ type: 'progress', message: `no checkpoint is kept: ${getErrorMessage(error)}` });
       }),
   };
-}
-
-export function readPackageVersion(): string {
-  const { version } = JSON.parse(readFileSync(join(PACKAGE_ROOT, 'package.json'), 'utf8')) as { version: string };
-  return version;
 }

@@ -10,8 +10,8 @@ import { preserveFile, readCopyCheckpoint, writeCopyCheckpoint } from '#local/st
 import { markDamagedObjects, verifyCopyUsingCheckpoint } from '#vault/verify/copy-checkpoint.ts';
 import type { VerifyOptions, VerifyReport } from '#vault/verify/verify.ts';
 import type { VaultContext } from '../shared/context.ts';
+import { readPackageVersion } from '../shared/system/package-root.ts';
 import { UsageError } from '../shared/usage-error.ts';
-import { readPackageVersion } from './checkpoints.ts';
 
 export interface CheckpointFileSummary {
   readonly file: string;

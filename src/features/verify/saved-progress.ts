@@ -19,7 +19,7 @@ import type { SealSpan } from '#protocols/ethereum/seals/spans.ts';
 import { type ResumeCheck, verifyStoredSha256 } from '#vault/files/verify-files.ts';
 import { readEvidenceWithKeys } from '#vault/records/evidence.ts';
 import type { BaseContext, VaultContext } from '../shared/context.ts';
-import { readPackageVersion } from './checkpoints.ts';
+import { readPackageVersion } from '../shared/system/package-root.ts';
 import { isInsideVault } from './copy-checkpoint.ts';
 import { createStampReader } from './file-stamps.ts';
 

@@ -1,9 +1,14 @@
 import { defineError } from '#core/errors.ts';
 
-export const LightningSilent = defineError('LightningSilent', 'external', (socket: string, why: string) => [
-  `lightningd does not answer at ${socket}: ${why}`,
-  'Start the node, and run this on its machine as its user. `folder` in the config must be the node’s network folder, such as .lightning/bitcoin.',
-]);
+export const LightningSilent = defineError(
+  'LightningSilent',
+  'external',
+  (socket: string, why: string, options?: ErrorOptions) => [
+    `lightningd does not answer at ${socket}: ${why}`,
+    'Start the node, and run this on its machine as its user. `folder` in the config must be the node’s network folder, such as .lightning/bitcoin.',
+    options,
+  ],
+);
 
 export const LightningRefuses = defineError('LightningRefuses', 'external', (method: string, why: string) => [
   `lightningd refuses ${method}: ${why}`,

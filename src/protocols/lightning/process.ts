@@ -19,7 +19,8 @@ export function findLightningdProcess(folder: string): LightningdProcess | undef
   let hidden: LightningdProcess | undefined;
   for (const pid of tryOrUndefined(() => readdirSync('/proc')) ?? []) {
     const read = (name: string) => tryOrUndefined(() => readFileSync(`/proc/${pid}/${name}`, 'utf8')) ?? '';
-    if (!/^\d+$/.test(pid) || read('comm') !== 'lightningd\n') continue;
+    // The program may have its version in its name. The subdaemons are named `lightning_…`.
+    if (!/^\d+$/.test(pid) || !read('comm').startsWith('lightningd')) continue;
 
     // A process that has ended has no command line.
     const [program = '', ...args] = read('cmdline').split('\0');

@@ -66,7 +66,8 @@ async function sendRequest(
   } catch (error) {
     signal.throwIfAborted();
     if (error instanceof LightningSilent) throw error;
-    throw new LightningSilent(path, deadline.aborted ? 'it takes too long' : getFileErrorCodeOrFallback(error));
+    const why = deadline.aborted ? 'it takes too long' : getFileErrorCodeOrFallback(error);
+    throw new LightningSilent(path, why, { cause: error });
   } finally {
     socket.destroy();
   }

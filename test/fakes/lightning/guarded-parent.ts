@@ -2,10 +2,13 @@
 import { spawn } from 'node:child_process';
 import { PLUGIN } from './plugin-process.ts';
 
-process.title = 'lightningd';
+process.title = process.env['NAME'] ?? 'lightningd';
 // A lightningd that is up has this subdaemon, which ends with its input.
 if (process.argv[2] === 'up') spawn('/bin/cat', { argv0: 'lightning_connectd' });
-const plugin = spawn(process.execPath, [PLUGIN], { stdio: ['pipe', 'pipe', 'inherit'] });
+const plugin = spawn('/bin/sh', ['-c', process.env['WRAPPER'] ?? 'exec "$0" "$1"', process.execPath, PLUGIN], {
+  stdio: ['pipe', 'pipe', 'inherit'],
+  env: { ...process.env, LIGHTNINGD_PLUGIN: '1' },
+});
 process.stdin.pipe(plugin.stdin);
 plugin.stdout.pipe(process.stdout);
 // From here on, lightningd would commit without the plugin.

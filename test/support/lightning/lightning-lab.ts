@@ -16,6 +16,7 @@ jest.unstable_mockModule('#ledgers/lightning/replication/connect.ts', () => ({
 }));
 jest.unstable_mockModule('#ledgers/lightning/replication/start/probe.ts', () => ({
   probePlugin: async () => world.pluginFailure,
+  isOfOtherRelease: async () => false,
 }));
 // Hundreds of recoveries derive the same id.
 const deriveOnce = memoize((hex: string) => secrets.deriveNodeId(Buffer.from(hex, 'hex')));

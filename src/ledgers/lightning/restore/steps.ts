@@ -1,9 +1,11 @@
 import { existsSync } from 'node:fs';
 import * as z from 'zod';
+import { SPOOLS_FOLDER } from '#core/restore/notes/ledgers.ts';
+import type { RunFindings } from '#core/restore/notices.ts';
 import type { Command } from '#core/restore/plan.ts';
 import { byHand, cannotTell, DONE, notDone, type StepCheck } from '#core/restore/steps.ts';
 import { quoteShellArg } from '#core/text/shell-quote.ts';
-import type { Run, Step } from '#features/restore/contracts/recovery.ts';
+import type { Run, RunState, Step } from '#features/restore/contracts/recovery.ts';
 import { commandsOrPerson, defineStopStep } from '#features/restore/deployment/control.ts';
 import { type WalletRecovery, withFolderOwner } from '#features/restore/steps/wallet.ts';
 import { refuseOptions } from '#features/shared/usage-error.ts';
@@ -11,6 +13,7 @@ import type { LightningRpc } from '#protocols/lightning/rpc.ts';
 import { needsPassphrase } from '#protocols/lightning/secret.ts';
 import { getSetLedger } from '#protocols/registry.ts';
 import { isNodeRunning } from '../replication/node-running.ts';
+import { readSettingsIfPresent } from '../replication/plugin/settings.ts';
 import { formatLightningdArgsSuffix, listFolderArgs } from '../replication/use-cases/local-node.ts';
 import { WAIT_FOR_PEERS_STEP } from '../replication/use-cases/restore-steps.ts';
 import { buildSyncStep, describeBitcoindNeed, describeSilentStart } from './bitcoind.ts';
@@ -35,7 +38,7 @@ import {
   restoreFiles,
   START_SCRIPT,
 } from './files.ts';
-import { hasDatabase, isDatabaseExternal, type LightningTarget, openRpc } from './target.ts';
+import { getArgs, hasDatabase, isDatabaseExternal, type LightningTarget, openRpc } from './target.ts';
 import { buildReplicaTest } from './test-replica.ts';
 
 /** Takes the database from the replica. Closes the channels only if a person asks for that. */
@@ -114,8 +117,20 @@ export const buildLightningSteps: WalletRecovery = ({ options, testFolder }, set
     verify,
     recovered: [...data, { ...alive, mustLast: true }, ...replicated],
     after: [...set.plan.after, WAIT_FOR_PEERS_STEP],
+    listFindings: (run) => noteSpoolTurnedOff(run, target),
   };
 };
+
+/** The restored settings have no spool, because its disk may be gone. */
+async function noteSpoolTurnedOff(run: RunState, target: LightningTarget): Promise<RunFindings> {
+  if (!run.notes.has(SPOOLS_FOLDER)) return { notices: [] };
+  if ((await readSettingsIfPresent(target.folder))?.spool !== undefined) return { notices: [] };
+
+  const { node } = target.plan;
+  const setup = `ledgerhold lightning setup --alone-after SECONDS${formatLightningdArgsSuffix(getArgs(run, target))}`;
+  const message = `The spool of ${node} is turned off, so the node waits whenever its replica is away. To turn it on, link ${target.folder}/ledgerhold-spool to an empty folder on another disk, run \`${setup}\`, and restart lightningd.`;
+  return { notices: [{ code: 'SPOOL_OFF', node, message }] };
+}
 
 function describeStart({ folder, isClosing, manifest: { facts } }: LightningTarget): Command {
   const [words, what] =

@@ -1,8 +1,9 @@
 import { chownSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { DatabaseSync } from 'node:sqlite';
 import { beforeEach, expect, test } from '@jest/globals';
+import { SPOOLS_FOLDER } from '#core/restore/notes/ledgers.ts';
 import type { Replica } from '#ledgers/lightning/replication/connect.ts';
-import { createWorld, DATABASE, folder } from '#test/support/lightning/lightning-lab.ts';
+import { build, createWorld, DATABASE, folder } from '#test/support/lightning/lightning-lab.ts';
 import type { LightningWorld as World } from '#test/support/lightning/lightning-world.ts';
 
 let world: World;
@@ -27,6 +28,17 @@ test.each([
   expect(await run()).toBeUndefined();
   expect(world.replica.lease).toBe(2);
   expect(world.explainNotRecovered()).toBeUndefined();
+});
+
+test('the closing list says that the spool is turned off, if the old node had one', async () => {
+  await run();
+  const recovery = await build();
+  const listNotices = async () =>
+    (await recovery.listFindings?.({ ctx: world.ctx, notes: world.notes } as never))?.notices;
+  expect(await listNotices()).toEqual([]);
+
+  world.notes.set(SPOOLS_FOLDER, '/mnt/usb/spool');
+  expect(await listNotices()).toMatchObject([{ code: 'SPOOL_OFF', message: expect.stringContaining('--alone-after') }]);
 });
 
 test('the empty database of a start during the download is set aside', async () => {

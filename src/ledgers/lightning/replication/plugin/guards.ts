@@ -1,7 +1,9 @@
 import { type ChildProcess, spawn, spawnSync } from 'node:child_process';
 import { randomUUID } from 'node:crypto';
-import { constants, openSync, readFileSync, readlinkSync, rmSync } from 'node:fs';
+import { constants, openSync, rmSync } from 'node:fs';
 import { getErrorMessage, tryOrUndefined } from '#core/errors.ts';
+import { readStartTime } from './find-lightningd.ts';
+import { GUARD_END } from './guard-problems.ts';
 
 /*
  * When lightningd sees the end of a plugin's output, it removes the plugin's hooks, and commits without them until its
@@ -9,8 +11,8 @@ import { getErrorMessage, tryOrUndefined } from '#core/errors.ts';
  */
 
 export interface Guards {
-  /** Why a guard is not armed, one sentence each. */
-  readonly problems: readonly string[];
+  /** Why a guard is not armed now, one sentence each. */
+  listProblems(): string[];
   readonly isAnyArmed: boolean;
   /** Lets this process exit without ending lightningd. */
   disarm(): Promise<void>;
@@ -18,75 +20,101 @@ export interface Guards {
 
 type Disarm = () => void | Promise<void>;
 
-/** Finds the lightningd that has started this process, also through a wrapper script. Undefined if none has. */
-export function findParentLightningd(): number | undefined {
-  const ancestors: number[] = [];
-  for (let pid = process.ppid; pid > 0; pid = readParentId(pid)) ancestors.push(pid);
+/** Says why a guard has failed after it was armed. Undefined: it is armed again. */
+type ReportFailure = (reason: string | undefined) => void;
 
-  const named = ancestors.find((pid) => readProcessFile(pid, 'comm') === 'lightningd\n');
-  if (named !== undefined || process.env['LIGHTNINGD_PLUGIN'] !== '1') return named;
-
-  // The program was renamed. Unlike lightningd, a wrapper script has the same input as this process.
-  const ownInput = readInputLink(process.pid);
-  return ancestors.find((pid) => ownInput === undefined || readInputLink(pid) !== ownInput);
-}
-
-const readProcessFile = (pid: number, name: string): string =>
-  tryOrUndefined(() => readFileSync(`/proc/${pid}/${name}`, 'utf8')) ?? '';
-
-const readParentId = (pid: number): number => Number(/^PPid:\s*(\d+)/m.exec(readProcessFile(pid, 'status'))?.[1] ?? 0);
-
-const readInputLink = (pid: number): string | undefined => tryOrUndefined(() => readlinkSync(`/proc/${pid}/fd/0`));
-
-const GUARDS = [
+const GUARDS: readonly { readonly arm: (pid: number, report: ReportFailure) => Disarm; readonly failure: string }[] = [
   { arm: startKeeper, failure: 'the plugin’s keeper, which needs /bin/sh, is not running' },
   { arm: armTripwire, failure: 'the plugin’s tripwire, which needs Linux, `perl` and `mkfifo`, is not armed' },
-] as const;
+];
 
-/** From now on, the end of this process also ends lightningd. */
-export function armGuards(lightningd: number): Guards {
+/** From now on, the end of this process also ends lightningd. Calls `onChange` when the problems change later. */
+export function armGuards(lightningd: number, onChange: () => void): Guards {
   const armed: Disarm[] = [];
-  const problems: string[] = [];
+  const reasons = new Map<string, string>();
   for (const { arm, failure } of GUARDS) {
+    const report: ReportFailure = (reason) => {
+      if (reasons.get(failure) === reason) return;
+      if (reason === undefined) reasons.delete(failure);
+      else reasons.set(failure, reason);
+      onChange();
+    };
+
     try {
-      armed.push(arm(lightningd));
+      armed.push(arm(lightningd, report));
     } catch (error) {
-      problems.push(`${failure}: ${getErrorMessage(error)}`);
+      reasons.set(failure, getErrorMessage(error));
     }
   }
 
+  const listProblems = () => Array.from(reasons, ([failure, reason]) => `${failure}: ${reason}`);
   const disarm = async (): Promise<void> => {
     for (const disarmOne of armed) await disarmOne();
   };
-  return { problems, isAnyArmed: armed.length > 0, disarm };
+  return { listProblems, isAnyArmed: armed.length > 0, disarm };
 }
 
-/** Process 1 of a container ignores SIGKILL from inside, but lightningd then exits at once on SIGTERM. */
-const KEEPER_SCRIPT =
-  'trap "" HUP INT QUIT TERM; read goodbye && exit; kill -KILL $0; kill -TERM $0; while kill -0 $0; do sleep 0.1; done';
+/**
+ * Its arguments are the id and the start time of lightningd, and a line for its log. It closes that log at once, because
+ * a supervisor may wait for the log's end. Process 1 of a container ignores SIGKILL from inside, but lightningd then
+ * exits at once on SIGTERM.
+ */
+const KEEPER_SCRIPT = `
+trap "" HUP INT PIPE QUIT TERM
+pid=$0 started=$1
+runs() {
+  [ -n "$started" ] || { kill -0 $pid; return; }
+  stat=; read -r stat < /proc/$pid/stat
+  set -- \${stat##*) }
+  [ "\${20}" = "$started" ]
+}
+exec 5>&2 2>/dev/null
+read goodbye && exit
+echo "$2" >&5; exec 5>&-
+runs || exit
+kill -KILL $pid; kill -TERM $pid
+while runs; do sleep 0.1; done`;
+
+const KEEPER_RETRY_MS = 1000;
 
 /**
  * The keeper is a shell that shares our pipes, so lightningd sees no end of them, and its next write waits. If we exit
  * without a goodbye, it kills lightningd. It cannot help if it is killed together with us.
  */
-function startKeeper(lightningd: number): Disarm {
+function startKeeper(lightningd: number, report: ReportFailure): Disarm {
+  const args = ['-c', KEEPER_SCRIPT, String(lightningd), readStartTime(lightningd), `Ledgerhold: ${GUARD_END}.`];
   let isDisarmed = false;
+
   const start = (): ChildProcess => {
     // Our output must not be its descriptor 1, or `createLastPluginCheck` would take it for another plugin.
-    const shell = spawn('/bin/sh', ['-c', KEEPER_SCRIPT, String(lightningd)], {
-      stdio: ['pipe', 'ignore', 'ignore', 0, 1],
-    });
+    const shell = spawn('/bin/sh', args, { stdio: ['pipe', 'ignore', 'inherit', 0, 1] });
     shell.on('error', () => {});
+    if (shell.pid === undefined) throw new Error('the shell cannot be started');
+
     shell.stdin?.on('error', () => {});
-    shell.once('exit', (_, signal) => {
-      if (signal !== null && !isDisarmed) keeper = start();
-    });
+    shell.once('exit', (code, signal) =>
+      signal === null ? retryLater(`it has ended with exit code ${code}`) : restart(),
+    );
     return shell;
   };
 
-  let keeper = start();
-  if (keeper.pid === undefined) throw new Error('the shell cannot be started');
+  const restart = (): void => {
+    if (isDisarmed) return;
+    try {
+      keeper = start();
+      report(undefined);
+    } catch (error) {
+      retryLater(getErrorMessage(error));
+    }
+  };
 
+  const retryLater = (reason: string): void => {
+    if (isDisarmed) return;
+    report(reason);
+    setTimeout(restart, KEEPER_RETRY_MS).unref();
+  };
+
+  let keeper = start();
   return () => {
     isDisarmed = true;
     return new Promise((resolve) => (keeper.stdin ? keeper.stdin.write('\n', () => resolve()) : resolve()));

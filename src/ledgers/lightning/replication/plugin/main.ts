@@ -1,10 +1,22 @@
 import { spawn } from 'node:child_process';
+import { readFileSync, realpathSync } from 'node:fs';
+import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { tryOrUndefined } from '#core/errors.ts';
 import type { NodeReport } from '../ports.ts';
-import { GUARD_REMEDY, GUARD_RISK, writeGuardProblems } from './guard-problems.ts';
-import { armGuards, findParentLightningd, type Guards } from './guards.ts';
+import { findParentLightningd } from './find-lightningd.ts';
+import {
+  GUARD_REMEDY,
+  GUARD_RISK,
+  isRecordedAsArmed,
+  recordArmed,
+  UNPLANNED_END,
+  writeGuardProblems,
+} from './guard-problems.ts';
+import { armGuards, type Guards } from './guards.ts';
+import { createHangGuard, sendHeartbeats } from './hang-guard.ts';
 import { createLastPluginCheck, isParentUp } from './last-plugin.ts';
+import { serializeLogMessage } from './messages.ts';
 import { superviseWorker, type Worker } from './supervisor.ts';
 
 const WORKER = 'worker';
@@ -21,6 +33,7 @@ const LAST_MESSAGE_MS = 1000;
 export async function main([role, state]: readonly string[]): Promise<number> {
   if (role === WORKER) {
     ignoreTerminationSignals();
+    sendHeartbeats(process.stdout);
     const [
       { serveDbWriteRequests },
       { openConfiguredReplica, readConfiguredRuneKeys, readSpoolConfig },
@@ -59,20 +72,33 @@ export async function main([role, state]: readonly string[]): Promise<number> {
 }
 
 async function superviseWithGuards(): Promise<number> {
+  const folder = process.cwd();
+  const withHangGuard = createHangGuard();
   let guards: Guards | undefined;
+  let hasWritten = false;
+
+  const onGuardChange = (): void => {
+    for (const warning of publishGuardProblems(guards)) process.stdout.write(serializeLogMessage('warn', warning));
+  };
+
   const end = await superviseWorker({
     input: process.stdin,
     output: process.stdout,
-    startWorker,
+    startWorker: (isCompared) => withHangGuard(startWorker(isCompared)),
     pause,
+    release: tryOrUndefined(readRelease),
     isLastPlugin: createLastPluginCheck(),
     onStart: () => {
       // After `plugin start` or `plugin rescan`, lightningd kills a plugin that is not dynamic, and must survive that.
-      if (!isParentUp()) guards ??= guardParent();
+      if (!isParentUp()) guards ??= guardParent(onGuardChange);
     },
     onFirstWrite: () => {
-      guards ??= guardParent();
-      return publishGuardProblems(guards?.problems ?? []);
+      guards ??= guardParent(onGuardChange);
+      hasWritten = true;
+
+      const lastEnd = isRecordedAsArmed(folder) ? [UNPLANNED_END] : [];
+      tryOrUndefined(() => recordArmed(folder, guards !== undefined));
+      return [...lastEnd, ...publishGuardProblems(guards)];
     },
   });
 
@@ -81,23 +107,32 @@ async function superviseWithGuards(): Promise<number> {
     return 1;
   }
   await guards?.disarm();
+  // The plugin of a `lightningd --help` must leave the record of a running node alone.
+  if (hasWritten) tryOrUndefined(() => recordArmed(folder, false));
   return 0;
 }
 
 /** Undefined if the plugin was not started by lightningd. Throws if neither guard can be armed. */
-function guardParent(): Guards | undefined {
+function guardParent(onChange: () => void): Guards | undefined {
   const lightningd = findParentLightningd();
   if (lightningd === undefined) return undefined;
 
-  const guards = armGuards(lightningd);
-  if (!guards.isAnyArmed) throw new Error(`${guards.problems.join('; ')}. ${GUARD_RISK}. ${GUARD_REMEDY}`);
+  const guards = armGuards(lightningd, onChange);
+  if (!guards.isAnyArmed) throw new Error(`${guards.listProblems().join('; ')}. ${GUARD_RISK}. ${GUARD_REMEDY}`);
   return guards;
 }
 
 /** Leaves the problems for `lightning status` and `doctor`, and returns them for the log, which a full disk may spare. */
-function publishGuardProblems(problems: readonly string[]): string[] {
+function publishGuardProblems(guards: Guards | undefined): string[] {
+  const problems = guards?.listProblems() ?? [];
   tryOrUndefined(() => writeGuardProblems(process.cwd(), problems));
   return problems.map((problem) => `${problem}. ${GUARD_RISK}. ${GUARD_REMEDY}`);
+}
+
+/** The entry point is one folder below the package's, in the sources and in the build. */
+function readRelease(): string {
+  const file = join(realpathSync(process.argv[1] ?? ''), '../../package.json');
+  return (JSON.parse(readFileSync(file, 'utf8')) as { readonly version: string }).version;
 }
 
 /** A supervisor signals every process of the node, and a stopping lightningd still commits. So both wait for its end. */

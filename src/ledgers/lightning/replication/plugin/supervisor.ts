@@ -34,6 +34,8 @@ export interface SupervisorOptions {
   /** Whether a stopping lightningd waits only for this plugin. If absent, the plugin runs until its input closes. */
   readonly isLastPlugin?: () => boolean;
   readonly maxRequestBytes?: number;
+  /** The version of Ledgerhold. Only a probe is told, because lightningd has no such field. */
+  readonly release?: string | undefined;
   /** Called before the manifest is sent to lightningd, but not for a probe. If it throws, the plugin gives up. */
   readonly onStart?: () => void;
   /** Called at the first write, which a `lightningd --help` never sends. Returns warnings for lightningd's log. */
@@ -185,8 +187,11 @@ export async function superviseWorker(options: SupervisorOptions, signal?: Abort
   };
 
   const sendManifest = (id: RpcMessage['id']): void => {
+    if (id === PROBE_ID)
+      return sendToLightningd(serializeMessage({ id, result: { ...MANIFEST, release: options.release } }));
+
     try {
-      if (id !== PROBE_ID) options.onStart?.();
+      options.onStart?.();
     } catch (error) {
       return giveUp(getErrorMessage(error));
     }

@@ -1,6 +1,7 @@
 import { spawn } from 'node:child_process';
 import { getErrorMessage } from '#core/errors.ts';
 import { REQUIRED_OPTION } from '#core/replication/lightning-option.ts';
+import { readPackageVersion } from '#features/shared/system/package-root.ts';
 import type { CommandContext } from '#io/process/command.ts';
 import { createMessageSplitter, serializeMessage } from '../plugin/messages.ts';
 import { PROBE_ID } from '../plugin/supervisor.ts';
@@ -11,6 +12,8 @@ const TIMEOUT_MS = 60_000;
 interface ManifestReply {
   readonly id?: unknown;
   readonly result?: {
+    /** The plugin's version of Ledgerhold. Absent up to 0.13.0. */
+    readonly release?: string;
     readonly subscriptions?: readonly string[];
     readonly options?: readonly { readonly name: string }[];
   };
@@ -19,16 +22,30 @@ interface ManifestReply {
 const PATH_HINT =
   'It runs with the `node` of lightningd’s PATH: `ledgerhold lightning setup` prints the line for systemd';
 
-/**
- * Starts the plugin in its network's folder, as lightningd will, and requests its manifest, which needs no replica.
- * Resolves to the problem, or to undefined if there is none. `isRequired`: the plugin must define `REQUIRED_OPTION`.
- */
-export function probePlugin(
+type Manifest = NonNullable<ManifestReply['result']>;
+
+/** Resolves to the plugin's problem, or to undefined if it has none. `isRequired`: it must define `REQUIRED_OPTION`. */
+export async function probePlugin(
   path: string,
-  { cwd, env }: CommandContext,
+  context: CommandContext,
   isRequired: boolean,
 ): Promise<string | undefined> {
-  const { promise, resolve } = Promise.withResolvers<string | undefined>();
+  const reply = await requestManifest(path, context);
+  return 'problem' in reply ? reply.problem : describeOlderPlugin(path, reply.manifest, isRequired);
+}
+
+/** False for a plugin that cannot be started: `probePlugin` says why. */
+export async function isOfOtherRelease(path: string, context: CommandContext): Promise<boolean> {
+  const reply = await requestManifest(path, context);
+  return 'manifest' in reply && reply.manifest.release !== readPackageVersion();
+}
+
+type ProbeReply = { readonly manifest: Manifest } | { readonly problem: string };
+
+/** Starts the plugin in its network's folder, as lightningd will, and requests its manifest, which needs no replica. */
+function requestManifest(path: string, { cwd, env }: CommandContext): Promise<ProbeReply> {
+  const { promise, resolve } = Promise.withResolvers<ProbeReply>();
+  const fail = (why: string) => resolve({ problem: `the plugin cannot be started: ${why}` });
   const child = spawn(path, { cwd, env });
   // The timer of spawn's own `timeout` keeps running if the file cannot be started.
   const timer = setTimeout(() => child.kill('SIGKILL'), TIMEOUT_MS);
@@ -46,11 +63,10 @@ export function probePlugin(
       child.kill('SIGKILL');
     }
   });
-  child.once('error', (error) => resolve(`the plugin cannot be started: ${error.message}`));
+  child.once('error', (error) => fail(error.message));
   child.once('close', (code, signal) => {
-    if (manifest === undefined)
-      resolve(`the plugin cannot be started: ${pickErrorLine(stderr) ?? signal ?? `exit code ${code}`}. ${PATH_HINT}`);
-    else resolve(describeOlderPlugin(path, manifest, isRequired));
+    if (manifest === undefined) fail(`${pickErrorLine(stderr) ?? signal ?? `exit code ${code}`}. ${PATH_HINT}`);
+    else resolve({ manifest });
   });
   child.stdin.on('error', () => {});
   child.stdin.write(serializeMessage({ id: PROBE_ID, method: 'getmanifest', params: {} }));
@@ -59,7 +75,7 @@ export function probePlugin(
 
 function describeOlderPlugin(
   path: string,
-  { subscriptions = [], options = [] }: NonNullable<ManifestReply['result']>,
+  { subscriptions = [], options = [] }: Manifest,
   isRequired: boolean,
 ): string | undefined {
   const step = '`ledgerhold lightning setup` prints the line for this one';

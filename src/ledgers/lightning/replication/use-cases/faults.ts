@@ -6,6 +6,7 @@ import { isNodeRunning } from '../node-running.ts';
 import { type PluginSettings, readSettingsIfPresent } from '../plugin/settings.ts';
 import { createSpoolMissingError, getSpoolFolder, isRecordedSpoolMissing, readSpoolSize } from '../plugin/spool.ts';
 import type { ReplicaStatus } from '../ports.ts';
+import { findHeldNodeFault } from './held-node.ts';
 import { readLocalVersion, reportVersionAndReadStatus } from './local-version.ts';
 
 export interface ReplicaFault {
@@ -87,9 +88,10 @@ async function queryReplicaFault(
   try {
     const status = await reportVersionAndReadStatus(await connectReplica(options), { folder, settings }, local);
     // A disconnected node is fine while it is stopped.
-    return !status.connected && (await isNodeRunning(folder))
-      ? createNodeDisconnectedFault(status.node)
-      : (findStatusFault(status) ?? findMissingSpoolFault(folder, status));
+    if (!status.connected && (await isNodeRunning(folder))) return createNodeDisconnectedFault(status.node);
+
+    const fault = findStatusFault(status) ?? findMissingSpoolFault(folder, status);
+    return fault ?? (await findHeldNodeFault({ folder }, status));
   } catch (error) {
     if (!(error instanceof TargetAway)) throw error;
     const spoolAfterSeconds = settings.spool?.afterSeconds;

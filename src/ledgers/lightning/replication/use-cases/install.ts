@@ -15,11 +15,13 @@ import {
   type LightningdConfig,
   type LightningdOption,
 } from '#protocols/lightning/lightningd-config.ts';
-import { PLUGIN_FILE, readOptions } from '#protocols/lightning/options.ts';
+import { PLUGIN_FILE, type RunningOption, readOptions } from '#protocols/lightning/options.ts';
 import { createLightningRpc, MethodMissing } from '#protocols/lightning/rpc.ts';
 import { findSocket } from '#protocols/lightning/socket.ts';
 import { assertNodeStopped } from '../node-running.ts';
+import { isOfOtherRelease } from '../start/probe.ts';
 import { checkBeforeStart } from './check.ts';
+import { findContainerProblem } from './container.ts';
 import { loadConfiguredNode, loadLightningdConfig } from './local-node.ts';
 import { readStatusOnce } from './replica-copy.ts';
 import { requirePlugin } from './require-plugin.ts';
@@ -27,6 +29,7 @@ import {
   assertReplicable,
   listUnitLines,
   PLUGIN_LINE,
+  PLUGIN_PATH,
   type PluginSetup,
   type PluginSetupRequest,
   setUpPlugin,
@@ -44,6 +47,7 @@ export async function installPlugin(ctx: BaseContext, request: PluginSetupReques
   assertReplicable(
     running?.find(({ name }) => name === 'wallet')?.value ?? getLastOptionValue(config.options, 'wallet'),
   );
+  await assertPluginCanBeInstalled(ctx, config, running);
   if (!isRunning || request.stop !== true) await assertNodeStopped(config);
   const setup = await setUpPlugin(ctx, request);
   // A wrong address or pin must not cost an outage.
@@ -64,6 +68,28 @@ export async function installPlugin(ctx: BaseContext, request: PluginSetupReques
   return { ...setup, steps: [...setup.steps, start] };
 }
 
+/** Refuses before the stop what would leave a node that cannot start, or that keeps another release's plugin. */
+async function assertPluginCanBeInstalled(
+  ctx: BaseContext,
+  config: LightningdConfig,
+  running: readonly RunningOption[] = [],
+): Promise<void> {
+  const problem = await findContainerProblem(config.folder, PLUGIN_PATH, running);
+  if (problem !== undefined) throw problem;
+
+  const onCommandLine = [
+    ...config.options.filter(({ location }) => location === undefined),
+    ...running.filter(({ source }) => source === 'cmdline'),
+  ];
+  for (const { name, value = '' } of onCommandLine) {
+    if (isPluginOption({ name, value }) && (await isOtherPlugin(ctx, config, value)))
+      throw new UsageError(
+        `the command line of lightningd names ${value}, the plugin of another release of Ledgerhold`,
+        `Replace that option with \`--${PLUGIN_LINE}\`, stop lightningd, and run this again. Nothing was changed.`,
+      );
+  }
+}
+
 export async function assertStartIsGuarded(
   ctx: BaseContext,
   args: readonly string[],
@@ -73,14 +99,32 @@ export async function assertStartIsGuarded(
   if (problems.length > 0) throw new UsageError(`lightningd must not start yet: ${problems.join('; ')}`, remedy);
 }
 
-const listPluginOptions = ({ options }: LightningdConfig): LightningdOption[] =>
-  options.filter(({ name, value }) => /^(important-)?plugin$/.test(name) && PLUGIN_FILE.test(value));
+const isPluginOption = ({ name, value }: Pick<LightningdOption, 'name' | 'value'>): boolean =>
+  /^(important-)?plugin$/.test(name) && PLUGIN_FILE.test(value);
 
-/** Makes lightningd's config files name a plugin that exists here, and require it. Other lines for it become comments. */
+const listPluginOptions = ({ options }: LightningdConfig): LightningdOption[] => options.filter(isPluginOption);
+
+/** An older plugin may lack guards. Another path may also be a user's wrapper of this one. */
+async function isOtherPlugin(ctx: BaseContext, { folder }: LightningdConfig, value: string): Promise<boolean> {
+  const path = resolve(folder, value);
+  return path !== PLUGIN_PATH && (await isOfOtherRelease(path, { cwd: folder, env: ctx.childEnv }));
+}
+
+/** An option of the command line cannot be replaced, and a second plugin beside it would keep the node from starting. */
+async function findPluginToKeep(ctx: BaseContext, config: LightningdConfig): Promise<LightningdOption | undefined> {
+  for (const option of listPluginOptions(config)) {
+    const { name, value, location } = option;
+    if (name === 'plugin' || !existsSync(resolve(config.folder, value))) continue;
+    if (location === undefined || !(await isOtherPlugin(ctx, config, value))) return option;
+  }
+  return undefined;
+}
+
+/** Makes lightningd's config files name this release's plugin, and require it. Other lines for it become comments. */
 export async function addPluginLines(ctx: BaseContext, args: readonly string[]): Promise<void> {
   const config = await loadLightningdConfig(ctx, args);
   const ours = listPluginOptions(config);
-  const kept = ours.find(({ name, value }) => name !== 'plugin' && existsSync(resolve(config.folder, value)));
+  const kept = await findPluginToKeep(ctx, config);
   const remedy = `Add \`${PLUGIN_LINE}\` and \`${REQUIRED_OPTION}\` yourself, and run this again.`;
 
   await commentOutOptions(

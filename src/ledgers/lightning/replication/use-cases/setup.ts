@@ -12,6 +12,7 @@ import { getLastOptionValue, type LightningdConfig } from '#protocols/lightning/
 import { computePublicKeyPin, generatePrivateKey } from '../identity.ts';
 import { PluginSettings, readSettingsIfPresent, SETTINGS_FILE, writeSettings } from '../plugin/settings.ts';
 import { isPostgresWallet } from '../wallet/address.ts';
+import { findContainerProblem } from './container.ts';
 import { formatLightningdArgsSuffix, loadLightningdConfig, type NodeRequest } from './local-node.ts';
 import { requirePlugin } from './require-plugin.ts';
 
@@ -21,7 +22,8 @@ export const findPluginPath = (packageRoot: string): string =>
     ? join(packageRoot, '../../bin/ledgerhold-lightning-plugin')
     : join(packageRoot, 'dist/ledgerhold-lightning-plugin.js');
 
-export const PLUGIN_LINE = `important-plugin=${findPluginPath(PACKAGE_ROOT)}`;
+export const PLUGIN_PATH = findPluginPath(PACKAGE_ROOT);
+export const PLUGIN_LINE = `important-plugin=${PLUGIN_PATH}`;
 
 /** The default PATH of a systemd service. The plugin runs with the first `node` in it. */
 const SERVICE_PATH = ['/usr/local/sbin', '/usr/local/bin', '/usr/sbin', '/usr/bin', '/sbin', '/bin'];
@@ -76,7 +78,10 @@ export async function setUpPlugin(ctx: BaseContext, request: PluginSetupRequest)
       'Correct the option. Nothing was changed.',
     );
   await writeSettings(folder, settings);
-  if (request.install !== true) await requireInstalledPlugin(ctx, config);
+  if (request.install !== true) {
+    await warnOfContainer(ctx, folder);
+    await requireInstalledPlugin(ctx, config);
+  }
   return {
     file: join(folder, SETTINGS_FILE),
     node: settings.node,
@@ -85,6 +90,11 @@ export async function setUpPlugin(ctx: BaseContext, request: PluginSetupRequest)
     line: PLUGIN_LINE,
     steps: listSetupSteps(present, settings, configFile, request),
   };
+}
+
+async function warnOfContainer(ctx: BaseContext, folder: string): Promise<void> {
+  const problem = await findContainerProblem(folder, PLUGIN_PATH);
+  if (problem !== undefined) ctx.report({ type: 'warning', message: `${problem.message}. ${problem.remedy}` });
 }
 
 /** A config that cannot be written, as on NixOS, is left to the printed steps. */

@@ -2,6 +2,7 @@ import type { BaseContext } from '#features/shared/context.ts';
 import { tryReadDatabaseVars } from '../database-vars.ts';
 import type { ReplicaStatus } from '../ports.ts';
 import { findMissingSpoolFault, findStatusFault, type ReplicaFault } from './faults.ts';
+import { findHeldNodeFault } from './held-node.ts';
 import { loadConfiguredNode, type NodeRequest } from './local-node.ts';
 import { reportVersionAndReadStatus } from './local-version.ts';
 import { listPluginWarnings } from './plugin-warnings.ts';
@@ -23,7 +24,8 @@ export async function queryReplicaHealth(ctx: BaseContext, { args }: NodeRequest
 
   const findings = await listPluginWarnings(node.folder, node.options);
   const warnings = findings.map(({ text, remedy }) => `${text}. ${remedy}`);
-  return { ...evaluateReplicaStatus(status, findMissingSpoolFault(node.folder, status)), warnings };
+  const localFault = findMissingSpoolFault(node.folder, status) ?? (await findHeldNodeFault(node, status));
+  return { ...evaluateReplicaStatus(status, localFault), warnings };
 }
 
 export function evaluateReplicaStatus(replica: ReplicaStatus, localFault?: ReplicaFault): ReplicaHealth {
