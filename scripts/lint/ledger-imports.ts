@@ -17,9 +17,24 @@ const OUTSIDE_ENGINE = [
  * prefer a hook in `src/protocols/contracts` or in a subject's `ledger.ts` to another line here.
  */
 export const ENGINE_FILES_WITH_PROTOCOLS: readonly string[] = [
+  'lambdas/probe/run.ts',
+  'lambdas/start-capture/inspect.ts',
+  'lambdas/start-capture/sources.ts',
   'src/cli/render/restore/check.ts',
   'src/cli/render/restore/failover.ts',
+  'src/config/order.ts',
+  'src/config/sections/standbys.ts',
+  'src/features/backup/import/dump-files.ts',
   'src/features/restore/survey/inventories.ts',
+  'src/features/shared/ledgers/successors.ts',
+  'src/features/status/network/node-status.ts',
+  'src/protocols/readers/database-reader.ts',
+  'src/protocols/readers/server-databases.ts',
+  'src/vault/checks/restart.ts',
+  'src/vault/checks/schema.ts',
+  'src/vault/checks/sequencers.ts',
+  'src/vault/checks/stored-parts.ts',
+  'src/vault/sets/not-started.ts',
 ];
 
 /** Explains why a file may not import a ledger's protocol. Returns undefined if it may, or imports something else. */

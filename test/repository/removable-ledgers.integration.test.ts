@@ -5,13 +5,6 @@ import { listImports, listTypeScriptFiles } from '#scripts/import-graph.ts';
 
 const ROOT = join(import.meta.dirname, '../..');
 
-/** These still import a ledger. Add no other. */
-const EXCEPTIONS = [
-  'scripts/result-schemas.ts',
-  'test/released/command-line.integration.test.ts',
-  'test/support/checks/faults.ts',
-];
-
 // The linter has the rules for the other folders.
 const imports = listImports(ROOT, listTypeScriptFiles(ROOT)).filter(
   ({ importer, kind }) => /^(bench|bin|scripts|test)\//.test(importer) && kind !== 'found',
@@ -26,8 +19,7 @@ test.each(['lightning', 'multichain'])(
   (name) => {
     const broken = imports
       .filter(({ importer, imported }) => imported.includes(name) && !importer.includes(name))
-      .filter(({ importer }) => !isGenerated(importer))
-      .filter(({ importer }) => !EXCEPTIONS.includes(importer));
+      .filter(({ importer }) => !isGenerated(importer));
 
     expect(broken.map(({ importer, imported }) => `${importer} imports ${imported}`)).toEqual([]);
   },

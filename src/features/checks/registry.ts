@@ -152,7 +152,7 @@ export const CHECKS: readonly (ListedCheck | Omit<ListedCheck, keyof LedgerCheck
   { ...deploymentCheck, needs: 'probe', forEach: ({ deployment }) => deployment !== undefined },
   { ...startBlockCheck, needs: 'node', forEach: runsOnKubernetes },
   { ...notificationsCheck, needs: 'probe', appliesTo: ({ notify, aws }) => notify !== undefined || aws === undefined },
-  { ...diskCheck, needs: 'probe', appliesTo: ({ vault }) => vault.folder !== undefined },
+  { ...diskCheck, needs: 'config', appliesTo: ({ vault }) => vault.folder !== undefined },
   { ...machineCheck, needs: 'probe' },
 ];
 

@@ -193,7 +193,8 @@ notify:
         await writeFile(join(fixture.folder, config), text.replace('keepLast: 2', 'keepLast: 1'));
         await writeFile(join(disk, 'filler'), Buffer.alloc(2 ** 26)).catch(() => {});
         expect((await statfs(disk)).bavail).toBe(0);
-        expect((await once(config)).status).toBe(0);
+        // The backup is taken, but three more would not fit.
+        expect((await once(config)).json.code).toBe('NEEDS_ATTENTION');
         const states = (await setsIn('./no-byte/vault')).map(({ state }) => state);
         expect(states).toEqual(['expired', 'expired', 'expired', 'kept']);
         const proof = ['verify', '--all', '--vault', './no-byte/vault', '--public-key', 'public-key.pem'];

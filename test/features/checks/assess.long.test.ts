@@ -5,9 +5,8 @@ import { assessNetwork } from '#features/checks/assess.ts';
 import { assessBeforeRestore } from '#features/checks/restore-plan.ts';
 import { planBackups } from '#features/status/plan/plan.ts';
 import type { ThrowawayPostgres } from '#io/postgres/servers/server.ts';
-import { createLeaseHolderId } from '#local/holder.ts';
 import { createCantonDatabases } from '../../support/checks/canton.ts';
-import { backUpChain, findVaultFile, haltMultiChain } from '../../support/checks/faults.ts';
+import { backUpChain, findVaultFile } from '../../support/checks/faults.ts';
 import { AWS_ACCOUNT, HOUR_MS, MINUTE_MS, openFakeSite, type Site } from '../../support/checks/site.ts';
 import { serve, serveTcp } from '../../support/loopback.ts';
 import { startTestPostgres } from '../../support/postgres/test-server.ts';
@@ -77,13 +76,6 @@ test('`plan`, `doctor` and `status` use the chain backup schedule stored in the 
   expect((await planBackups(await site.load())).chains).toMatchObject([{ everySeconds: 86_400 }]);
   expect((await site.cli('doctor', '--verbose')).stdout).toContain('the validators agree');
   expect(await ask()).toMatchObject({ exit: 0, maxLossSeconds: 1.5 * 86_400 });
-});
-
-test('health checks skip a node that is stopped for a backup, and raise no alarm', async () => {
-  await haltMultiChain(site, createLeaseHolderId());
-  const { exit, notChecked } = await ask();
-  expect(exit).toBe(0);
-  expect(notChecked).toContainEqual(expect.objectContaining({ id: 'multichain-twin', subject: 'master' }));
 });
 
 test('if the signing key is lost, whether a node can be restored is unknown until a public key is given', async () => {

@@ -1,40 +1,30 @@
-import { randomBytes } from 'node:crypto';
 import { appendFile, cp, mkdir, readdir, readFile, rm, writeFile } from 'node:fs/promises';
-import { join } from 'node:path';
 import type { AlarmName } from '#core/alarms/alarms.ts';
 import type { GaugeName } from '#core/alarms/gauges.ts';
-import { NetworkName, NodeName, Seq, toInstant } from '#core/names.ts';
+import { NetworkName, NodeName, toInstant } from '#core/names.ts';
 import { Captured } from '#core/sets/receipts.ts';
 import { applyNodeRetention } from '#features/prune/retention.ts';
 import { tryRecordResults } from '#features/shared/evidence/evidence.ts';
 import { generateAgeIdentity } from '#io/crypto/age.ts';
 import { sha256 } from '#io/crypto/digest.ts';
-import { computePublicKeyPin, generatePrivateKey } from '#ledgers/lightning/replication/identity.ts';
-import { writeSettings } from '#ledgers/lightning/replication/plugin/settings.ts';
-import { Spool } from '#ledgers/lightning/replication/plugin/spool.ts';
-import { deriveNodeId } from '#protocols/lightning/secret.ts';
 import { getProtocol } from '#protocols/registry.ts';
 import { appendRestoreEntry } from '#vault/records/restores.ts';
-import { recordTakeover } from '#vault/records/takeovers.ts';
 import { toRetentionFailure } from '#vault/retention/results.ts';
 import { recordDrill } from '#vault/sets/drills.ts';
 import { findNewestManifest } from '#vault/sets/newest.ts';
 import { startFaultyS3 } from '../../fakes/aws/faulty-s3.ts';
 import { FAKE_VPC, serveFakeVpc } from '../../fakes/aws/vpc.ts';
 import { startFakeEthereumNode } from '../../fakes/chain/ethereum-node.ts';
-import { makeNetwork } from '../../fakes/multichain/network.ts';
-import type { NodeOptions } from '../../fakes/multichain/node.ts';
 import { buildQbftSeal, buildToyChain, type ToyChain } from '../chain/toy-chain.ts';
 import { buildBranch, extendChain } from '../chain/toy-network.ts';
-import { startLightningRpc } from '../lightning/lightning-rpc.ts';
+import { importFromLedgers } from '../from-ledgers.ts';
 import { readRequestBody, serve, serveTcp } from '../loopback.ts';
-import { startNodeWithAllKeys } from '../multichain/multichain.ts';
 import { writeFakeBackrest } from '../postgres/fake-backrest.ts';
 import { recordOverdueRead } from '../read-back/overdue.ts';
 import type { DemoNetwork } from '../sets/demo-network.ts';
 import { buildToyRun, createToySteps, generateKeys, runToyBackup } from '../sets/toy-sets.ts';
 import { createCantonDatabases } from './canton.ts';
-import { AWS_ACCOUNT, HOUR_MS, RDS_NODE, type Site } from './site.ts';
+import { AWS_ACCOUNT, addKeys, HOUR_MS, RDS_NODE, type Site } from './site.ts';
 
 /** One fault, and how its check reports it. */
 export interface Fault {
@@ -63,12 +53,9 @@ export interface Fault {
 }
 
 const ON_AWS = /all nodes of the config are backed up on AWS/;
-const AUTH = 'auth: { password: { env: RPC_PASSWORD } }';
 const SECRET = 'arn:aws:secretsmanager:eu-central-1:111111111111:secret:login-AbCdEf';
 const USERS = { network: NetworkName.parse('acme'), node: NodeName.parse('users') };
 const DIGEST = sha256(Buffer.alloc(0));
-
-const addKeys = (node: string, keys: string): string => node.replace(/ }$/, `, ${keys} }`);
 
 /** The path of the vault's last file that matches. */
 export async function findVaultFile(site: Site, pattern: RegExp): Promise<string> {
@@ -107,45 +94,6 @@ export async function backUpChain(site: Site) {
   const grow = async (kept: number) =>
     site.backUpNodes(await startChainNode(site, await extendChain(chain, kept, buildSealedBlocks(13, 2))));
   return { chain, node, grow };
-}
-
-async function backUpMultiChain(site: Site, acceptLoss = ['chain']) {
-  const network = makeNetwork(2);
-  const start = async (options: Partial<NodeOptions> = {}) =>
-    site.keep(await startNodeWithAllKeys(network, { password: site.password, ...options }));
-  const toNode = ({ origin }: { readonly origin: string }) =>
-    `{ name: master, protocol: multichain, blockchain: chain-1, acceptLoss: [${acceptLoss.join()}], rpc: '${origin}', ${AUTH} }`;
-  const master = await start();
-  await site.backUpNodes(toNode(master));
-  return { master, start, toNode, extend: (keys: string) => site.setNodes(addKeys(toNode(master), keys)) };
-}
-
-/** Stops a node as a backup does. `holder`: its run; null if that has failed to start the node again. */
-export async function haltMultiChain(site: Site, holder: string | null): Promise<void> {
-  const { master, extend } = await backUpMultiChain(site);
-  await extend(`state: { folder: '${site.folder}', stop: 'false', start: 'false', startWithin: 1 second }`);
-  await master[Symbol.asyncDispose]();
-  const note = { format: 'ledgerhold/halt/1', node: 'master', component: 'state', at: site.now(), holder };
-  await mkdir(site.resolve('.ledgerhold/halted'), { recursive: true });
-  await writeFile(site.resolve('.ledgerhold/halted/master-state.json'), JSON.stringify(note));
-}
-
-async function backUpLightning(site: Site) {
-  const secret = randomBytes(32);
-  const plugin = '/usr/bin/ledgerhold-lightning-plugin';
-  const node = site.keep(
-    await startLightningRpc({
-      getinfo: { result: { id: deriveNodeId(secret), version: 'v26.06.6' } },
-      getemergencyrecoverdata: { result: { filedata: randomBytes(70).toString('hex'), backed_up_channel_ids: ['a'] } },
-      staticbackup: { result: { scb: ['0a'] } },
-      listpeerchannels: { result: { channels: [] } },
-      plugin: { result: { plugins: [{ name: plugin }] } },
-      listconfigs: { result: { configs: { 'important-plugin': { values_str: [plugin] } } } },
-    }),
-  );
-  await writeFile(join(node.folder, 'hsm_secret'), secret);
-  await site.backUpNodes(`{ name: shop, protocol: lightning, folder: '${node.folder}' }`);
-  return node;
 }
 
 /** `url`: where its identities are asked for. */
@@ -208,8 +156,11 @@ const recordRecoveryWithApp =
     await appendRestoreEntry(site.vault, site.keys.signer, { ...USERS, node, ...entry });
   };
 
+const LEDGERS = await importFromLedgers<{ readonly FAULTS: Record<string, Fault> }>('check-faults.ts');
+
 /** By the id of the check. */
 export const FAULTS: Readonly<Record<string, Fault>> = {
+  ...Object.fromEntries(LEDGERS.flatMap((ledger) => Object.entries(ledger.FAULTS))),
   config: {
     cause: async (site, validator) => {
       await backUpParticipant(site, validator);
@@ -217,11 +168,6 @@ export const FAULTS: Readonly<Record<string, Fault>> = {
     },
     message: /PARTICIPANT_URL/,
     refusal: /PARTICIPANT_URL/,
-  },
-  halted: {
-    cause: (site) => haltMultiChain(site, null),
-    message: /master DOES NOT RUN/,
-    alarm: 'CHECK_FAILED',
   },
   'vault-network': {
     cause: afterUsers((site) => site.configure({ network: 'other' })),
@@ -531,69 +477,6 @@ export const FAULTS: Readonly<Record<string, Fault>> = {
     },
     message: /AWS does not test restores of bank/,
   },
-  takeover: {
-    cause: async (site) => {
-      const { origin: to } = await (await backUpMultiChain(site)).start();
-      const restore = { node: NodeName.parse('master'), seq: Seq.parse(1), at: toInstant(site.now()) };
-      await recordTakeover(site.vault, { ...restore, to, seen: [] });
-    },
-    message: /may be the old node/,
-  },
-  'multichain-standby': {
-    cause: async (site) => {
-      const { start, extend } = await backUpMultiChain(site);
-      await extend(`standby: { rpc: '${(await start()).origin}', ${AUTH} }`);
-    },
-    message: /are both unpaused/,
-    alarm: 'CHECK_FAILED',
-  },
-  'multichain-twin': {
-    cause: async (site) => {
-      const { start, extend } = await backUpMultiChain(site);
-      const { origin } = await start();
-      await extend(`replaces: { rpc: '${origin}', ${AUTH} }`);
-      return Number(new URL(origin).port);
-    },
-    message: /another running node both have the private key/,
-    alarm: 'CHECK_FAILED',
-    endsWithRefusal: true,
-  },
-  'ledger-copy': {
-    cause: (site) => backUpMultiChain(site, []),
-    isOnlyLogged: true,
-    message: /no peer/,
-    alarm: 'CHECK_FAILED',
-  },
-  'multichain-peers': {
-    cause: async (site) => {
-      const { master, start } = await backUpMultiChain(site);
-      await master[Symbol.asyncDispose]();
-      const also = { liststreamitems: () => [{ offchain: true }] };
-      (await start({ port: Number(new URL(master.origin).port), also })).answer('subscribe', ['orders']);
-    },
-    message: /off-chain items/,
-  },
-  'multichain-mining': {
-    cause: async (site) => (await backUpMultiChain(site)).master.answer('pause', 'incoming'),
-    message: /accepts no blocks/,
-  },
-  'multichain-wallet': {
-    cause: async (site) => {
-      const { master, start } = await backUpMultiChain(site);
-      await master[Symbol.asyncDispose]();
-      await start({ port: Number(new URL(master.origin).port), isDamaged: true });
-    },
-    message: /damaged/,
-  },
-  'multichain-wallet-folder': {
-    cause: async (site) => (await backUpMultiChain(site)).extend(`walletFolder: '${site.resolve('missing')}'`),
-    message: /missing/,
-  },
-  'multichain-replica': {
-    cause: async (site) =>
-      (await backUpMultiChain(site)).extend(`state: { folder: '${site.folder}', stop: 'false', start: 'false' }`),
-    message: /is not its data folder, or cannot be checked/,
-  },
   'sv-identities': {
     cause: async (site, validator) => {
       await createCantonDatabases(site, validator.server);
@@ -626,48 +509,6 @@ export const FAULTS: Readonly<Record<string, Fault>> = {
     cause: async (site, validator) =>
       site.backUpNodes(addKeys(toSpliceNode(site, validator), `scan: '${await startRefusingServer(site)}'`)),
     message: /404/,
-  },
-  'lightning-secret': {
-    cause: async (site) => writeFile(join((await backUpLightning(site)).folder, 'hsm_secret'), randomBytes(32)),
-    message: /is not the secret of the running node/,
-    alarm: 'CHECK_FAILED',
-  },
-  'lightning-database': {
-    cause: async (site) => {
-      (await backUpLightning(site)).answers['listconfigs'] = {
-        result: { configs: { plugin: { values_str: ['ledgerhold-lightning-plugin'] } } },
-      };
-    },
-    message: /would continue without its replica/,
-  },
-  'lightning-channels': {
-    cause: async (site) => {
-      const { answers } = await backUpLightning(site);
-      const id = 'c1'.repeat(32);
-      answers['listpeerchannels'] = { result: { channels: [{ peer_id: 'peer', channel_id: id }] } };
-      answers['staticbackup'] = { result: { scb: ['0'.repeat(16) + id] } };
-    },
-    message: /lacks 1 opened or spliced channel/,
-  },
-  'lightning-spool': {
-    cause: async (site) => {
-      const spool = join((await backUpLightning(site)).folder, 'ledgerhold-spool/shop');
-      Spool.open(spool).add({ version: 7, statements: ['any'] }, 1000);
-    },
-    message: /running without its replica/,
-    alarm: 'REPLICA_FAILING',
-  },
-  'lightning-replica': {
-    cause: async (site) => {
-      const { port } = site.keep(await serveTcp((socket) => socket.destroy()));
-      const replica = { host: '127.0.0.1', port, pin: computePublicKeyPin(generatePrivateKey()) };
-      const { folder } = await backUpLightning(site);
-      await writeSettings(folder, { node: 'shop', key: generatePrivateKey(), lease: 1, replica });
-    },
-    message: /shop waits for it/,
-    // A second fault: this replica is on the node's machine, and no backup has seen it elsewhere.
-    follows: ['ledger-copy'],
-    alarm: 'REPLICA_FAILING',
   },
   'canton-users': {
     cause: afterUsers((_, { api }) => api.state.providers.set('partner', { identityProviderId: 'partner' })),
@@ -710,6 +551,7 @@ export const FAULTS: Readonly<Record<string, Fault>> = {
       await steps.seal();
     }),
     message: /free for the vault; the newest backups need/,
+    alarm: 'DISK_TOO_FULL',
   },
   machine: { cause: (site) => site.backUpUsers(), message: /is on the node’s own host/ },
   restorable: {

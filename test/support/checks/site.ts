@@ -17,6 +17,9 @@ const DAY_MS = 24 * HOUR_MS;
 export const AWS_ACCOUNT = "account: '111111111111', region: eu-central-1";
 export const RDS_NODE = '{ name: bank, protocol: canton, components: { participant: { rds: ledger } } }';
 
+/** Adds YAML keys to a node that is written in braces. */
+export const addKeys = (node: string, keys: string): string => node.replace(/ }$/, `, ${keys} }`);
+
 /** An operator's folder with a config and a vault. All that it names, AWS included, is a fake on loopback. */
 export async function openFakeSite() {
   const network = await deployToFakeRds(`  - ${RDS_NODE}\n`);

@@ -3,6 +3,6 @@ import { readChannelCopies } from './copies.ts';
 import { replicasCheck } from './replicas.ts';
 
 export const lightningChecks: ChecksLedger = {
-  checks: { 'lightning-replica': { ...replicasCheck, forEach: ({ protocol }) => protocol === 'lightning' } },
+  checks: { 'lightning-replica': replicasCheck },
   readCopies: readChannelCopies,
 };

@@ -1,7 +1,7 @@
 import { access, constants } from 'node:fs/promises';
 import { join } from 'node:path';
 import { type CheckFinding, toFailFinding, toSkippedFinding } from '#core/checks/results.ts';
-import type { Check } from '#features/checks/check.ts';
+import type { LedgerCheck } from '#features/checks/ledger.ts';
 import { getFileErrorCodeOrFallback } from '#io/system/file-errors.ts';
 import { readNodeOptions } from '#protocols/lightning/socket.ts';
 import { getSetLedger } from '#protocols/registry.ts';
@@ -10,9 +10,8 @@ import { findSpoolOrReplicaFault } from '../replication/use-cases/faults.ts';
 import { listPluginWarnings } from '../replication/use-cases/plugin-warnings.ts';
 
 /** Checks that a Lightning node's replica is reachable and could replace the node. The plugin alone protects nothing. */
-export const replicasCheck: Check = {
-  id: 'lightning-replica',
-  title: 'Lightning replica',
+export const replicasCheck: LedgerCheck = {
+  forEach: ({ protocol }) => protocol === 'lightning',
   run: async ({ nodes }) => {
     const findings: CheckFinding[] = [];
     for (const { node } of nodes) {
