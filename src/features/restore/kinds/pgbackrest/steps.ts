@@ -179,6 +179,7 @@ export function buildLogEndSteps(server: Server): Step[] {
     if ((await isPromoted(server, run)) || (await readFolderState(server, run)).isRestored) return DONE;
     const { to } = await readSoundArchive(run.ctx, part.node, server, {
       timeline: recovery.timeline,
+      of: recovery,
       findsVanished: true,
     });
     return to <= logEnd

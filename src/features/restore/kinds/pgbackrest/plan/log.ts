@@ -1,4 +1,4 @@
-import { defineError, readOrElse } from '#core/errors.ts';
+import { defineError, readOrElse, tryRead } from '#core/errors.ts';
 import { formatIsoSeconds } from '#core/names.ts';
 import { ClockSteppedBack, LAST_STOP } from '#core/restore/clock-step.ts';
 import { listLiveTimelines } from '#core/restore/live-timeline.ts';
@@ -12,9 +12,10 @@ import { resolvePostgresSource } from '#features/shared/nodes.ts';
 import { memoize } from '#io/async/memoize.ts';
 import { ignoreGoneDatabase } from '#io/postgres/failures.ts';
 import type { Archive, RivalTimeline, Span } from '#io/postgres/wal/archive.ts';
-import { ArchiveLost } from '#io/postgres/wal/backrest.ts';
+import { ArchiveLost, createPgBackRestClient } from '#io/postgres/wal/backrest.ts';
 import { measureClockOffset } from '#io/postgres/wal/clock.ts';
 import type { LaterCommitInBackup } from '#io/postgres/wal/recovery-target.ts';
+import { countServers } from '#io/postgres/wal/stanza-servers.ts';
 import { readRestoreLog } from '#vault/sets/backup-guard.ts';
 import { explainOtherServer } from './other-server.ts';
 import { type ArchivedServer, getServerKey } from './servers.ts';
@@ -22,7 +23,7 @@ import { readSoundArchive } from './sound-archive.ts';
 
 /**
  * Reads a server's archive along the chosen timeline, or else the one that was live at `time`. Resolves to the reason if
- * it is of another server. Whoever chooses a timeline vouches for its server too.
+ * the stanza has only logs of other servers. Whoever chooses a timeline vouches for its present server too.
  */
 export async function readArchivedLog(
   ctx: Context,
@@ -32,9 +33,10 @@ export async function readArchivedLog(
   chosenTimeline: number | undefined,
 ): Promise<TransactionLog | string> {
   const warn = memoize((message: string) => ctx.report({ type: 'warning', message }));
-  const read = (timeline?: number) => readSoundArchive(ctx, part.node, server, { timeline, findsVanished: true, warn });
   const [archive, clock] = await Promise.all([
-    chosenTimeline === undefined ? followLiveTimeline(ctx, part, time, read) : read(chosenTimeline),
+    chosenTimeline === undefined
+      ? findOwnArchive(ctx, part, server, time, warn)
+      : readSoundArchive(ctx, part.node, server, { timeline: chosenTimeline, findsVanished: true, warn }),
     readOrElse(
       () => measureServerClockOffset(ctx, part).catch(ignoreGoneDatabase),
       ({ message }): undefined => {
@@ -42,8 +44,7 @@ export async function readArchivedLog(
       },
     ),
   ]);
-  const otherServer = chosenTimeline === undefined ? await explainOtherServer(ctx, server, archive, time) : undefined;
-  if (otherServer !== undefined) return otherServer;
+  if (typeof archive === 'string') return archive;
 
   for (const repo of archive.unusable) warn(`${part.id}: pgBackRest cannot restore from ${repo}, so it is left out`);
   for (const name of archive.spans.flatMap(({ unread = [] }) => unread))
@@ -80,6 +81,48 @@ export async function readArchivedLog(
       return { source: getServerKey(server), at, server: planned };
     },
   };
+}
+
+/**
+ * The log of the stanza's present server, unless that lacks the node's data or begins after `time`. The repository may
+ * then still have the log of an earlier server, such as one that was lost and set up again empty.
+ */
+async function findOwnArchive(
+  ctx: Context,
+  part: ConfiguredPart,
+  server: ArchivedServer,
+  time: number | 'latest',
+  warn: (message: string) => void,
+): Promise<LiveArchive | string> {
+  const readServer = async (of: number): Promise<LiveArchive | string> => {
+    const read = (timeline?: number) =>
+      readSoundArchive(ctx, part.node, server, { timeline, of, findsVanished: true, warn });
+    const archive = await followLiveTimeline(ctx, part, time, read);
+    return (await explainOtherServer(ctx, server, archive, time)) ?? archive;
+  };
+  const isUsable = (found: LiveArchive | string | undefined): found is LiveArchive =>
+    typeof found === 'object' && (time === 'latest' || found.spans.some(({ from }) => from <= time));
+
+  const present = await tryRead(() => readServer(0));
+  if (present.failure !== undefined && !(present.failure instanceof ArchiveLost)) throw present.failure;
+  if (present.failure === undefined && isUsable(present.value)) return present.value;
+
+  const count = countServers(await createPgBackRestClient(server, ctx.childEnv).readInfo());
+  for (let of = 1; of < count; of += 1) {
+    // `--timeline` chooses among the present server's timelines, so it cannot settle a branch in an earlier log.
+    const earlier = await readServer(of).catch((error: unknown) => {
+      if (!(error instanceof ArchiveLost || error instanceof TimelinesDiverged)) throw error;
+      return error.message;
+    });
+    if (!isUsable(earlier)) continue;
+
+    const why = present.failure === undefined ? present.value : present.failure.message;
+    if (typeof why === 'string') warn(`${part.id} comes from the log of an earlier server of ${server.stanza}: ${why}`);
+    return earlier;
+  }
+
+  if (present.failure !== undefined) throw present.failure;
+  return present.value;
 }
 
 function describeLaterCommit(backup: string, { committedAt, safeUntil }: LaterCommitInBackup): string {
@@ -137,13 +180,15 @@ const readRestoresOrAdvise = (ctx: Context, part: ConfiguredPart) =>
     },
   );
 
+type LiveArchive = Archive & { readonly isClosed?: boolean };
+
 /** Reads the archive along the timeline that the server ran on at `time`. Rejects with `TimelinesDiverged`. */
 async function followLiveTimeline(
   ctx: Context,
   part: ConfiguredPart,
   time: number | 'latest',
   readArchive: (timeline?: number) => Promise<Archive>,
-): Promise<Archive & { readonly isClosed?: boolean }> {
+): Promise<LiveArchive> {
   const present = await readArchive();
   const all = time === 'latest' ? [] : await present.listTimelines(time);
   const restores = all.length === 0 ? [] : await readRestoresOrAdvise(ctx, part);

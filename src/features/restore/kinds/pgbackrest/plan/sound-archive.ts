@@ -2,17 +2,21 @@ import { readOrElse } from '#core/errors.ts';
 import { type Evidence, NO_EVIDENCE } from '#core/evidence/record.ts';
 import { isInRepository, listData } from '#core/kinds/kinds.ts';
 import { listRecordedFaults } from '#core/restore/faults.ts';
+import type { ServerRecovery } from '#core/restore/server-steps.ts';
 import { formatPgBackRestId } from '#core/sets/pgbackrest.ts';
 import type { Context } from '#features/shared/context.ts';
 import { loadEvidence } from '#features/shared/evidence/repository-reads.ts';
 import { type Archive, readArchiveRecoverableSpans } from '#io/postgres/wal/archive.ts';
 import { type Backrest, createPgBackRestClient, type Stanza } from '#io/postgres/wal/backrest.ts';
 import { listBackups } from '#io/postgres/wal/repository.ts';
+import { countLaterServers, omitLaterServers } from '#io/postgres/wal/stanza-servers.ts';
 import { withoutV8NewSpaceGrowth } from '#io/system/new-space.ts';
 import { readKeptSetsNewestFirst } from '#vault/sets/kept.ts';
 
 interface SoundArchiveOptions {
   readonly timeline?: number | undefined;
+  /** Reads the log of an earlier server of the stanza: the one so many before the present one, or that of a recovery. */
+  readonly of?: number | Pick<ServerRecovery, 'repo' | 'backup'>;
   /** Also looks for the folders of the base backups, which starts several programs. */
   readonly findsVanished?: boolean;
   /** Gets a sentence for each thing that is left out. */
@@ -24,7 +28,7 @@ export async function readSoundArchive(
   ctx: Context,
   node: string,
   server: Stanza,
-  { timeline, findsVanished = false, warn }: SoundArchiveOptions = {},
+  { timeline, of = 0, findsVanished = false, warn }: SoundArchiveOptions = {},
 ): Promise<Archive> {
   const client = createPgBackRestClient(server, ctx.childEnv);
   const info = await client.readInfo();
@@ -68,7 +72,8 @@ export async function readSoundArchive(
     });
     return { ...files, segments };
   };
-  const sound = { ...client, readInfo: async () => ({ ...info, backup }), listFiles };
+  const archive = omitLaterServers(info, typeof of === 'number' ? of : countLaterServers(info, of));
+  const sound = { ...client, readInfo: async () => ({ ...info, archive, backup }), listFiles };
   return withoutV8NewSpaceGrowth(() => readArchiveRecoverableSpans(sound, timeline));
 }
 
