@@ -119,9 +119,53 @@ function suite(): void {
     expect(await site.plan()).toMatchObject({ from: 'log' });
   });
 
+  test('the lost server’s archived commits come back, although an empty one has the stanza now', async () => {
+    await using site = await startSite();
+    const { server, cli, plan } = site;
+    await site.takeBaseBackup();
+    server.sql('INSERT INTO ledger VALUES (2, 2)');
+    await site.archiveCommit();
+
+    await site.rebuild(14, 'stanza-upgrade');
+    const fromOldLog = { from: 'log', stderr: expect.stringMatching(/the log of an earlier server of main/) };
+    await site.archiveCommit();
+    expect(await plan('--at', 'latest')).toMatchObject(fromOldLog);
+    await site.takeBaseBackup();
+    expect(await plan()).toMatchObject(fromOldLog);
+
+    expect((await cli('restore', 'run', '--fenced')).json()).toMatchObject({ code: 'WAITING' });
+    expect(server.sql('SELECT count(*) FROM ledger')).toBe('2');
+    // It fails unless the stanza is that of the restored server again.
+    await site.archiveCommit();
+  });
+
+  test('a log that repeats a fall is refused before the stop, and the printed time brings the node back', async () => {
+    await using site = await startSite();
+    const { server, cli } = site;
+    await site.takeBaseBackup();
+    server.sql('UPDATE lapi_parameters SET ledger_end = 5000');
+    expect(await cli('backup')).toMatchObject({ exit: 0 });
+    await site.archiveCommit();
+    server.sql('UPDATE lapi_parameters SET ledger_end = 100');
+    await sleep(1000);
+    const afterFall = new Date().toISOString();
+    await site.archiveCommit();
+
+    const refusal = { error: { message: expect.stringMatching(/behind bank\/2: .* fell from 5000 to 100/) } };
+    const dryRun = await cli('restore', 'run', '--dry-run');
+    expect(dryRun.json()).toMatchObject(refusal);
+
+    // Only the replay shows the position at a given time.
+    expect((await cli('restore', 'run', '--fenced', '--at', afterFall)).json()).toMatchObject(refusal);
+    expect(await cli('restore', 'run', '--abandon')).toMatchObject({ exit: 0 });
+
+    const [, time = ''] = /--at (\d\S+Z)/.exec(dryRun.stdout) ?? [];
+    expect((await cli('restore', 'run', '--fenced', '--at', time)).json()).toMatchObject({ code: 'WAITING' });
+    expect(server.sql('SELECT ledger_end FROM lapi_parameters')).toBe('5000');
+  });
+
   test('the log of an empty server of a newer version does not count', async () => {
     await using site = await startSite();
-    await site.takeBaseBackup();
     await site.rebuild(15, 'stanza-upgrade');
     await site.takeBaseBackup();
     expect(await site.plan()).toMatchObject({ from: 'bank/1', stderr: expect.stringMatching(OTHER_SERVER) });

@@ -26,15 +26,20 @@ export interface ArchivingServer {
 type Backup = Pick<Manifest, 'facts' | 'sealedAt'>;
 
 /** `initdb` puts the second of its run into the upper half of the identifier. */
-export const getCreationTime = ({ systemId }: ArchivingServer): number => Math.floor(systemId / 2 ** 32) * 1000;
+export const getCreationTime = ({ systemId }: Pick<ArchivingServer, 'systemId'>): number =>
+  Math.floor(systemId / 2 ** 32) * 1000;
 
 /** Whether the backup of a component was taken from this server, or from one that `pg_upgrade` has turned into it. */
 export function continuesBackup(server: ArchivingServer, backup: Backup, component: string): boolean {
+  return isBackupOfServer(server.systemId, backup, component) || isUpgraded(server, backup, component);
+}
+
+export function isBackupOfServer(systemId: number, backup: Backup, component: string): boolean {
   const noted = backup.facts[`${component}.${SYSTEM_ID_NOTE}`];
   // Without the note, all that is known is that no backup is older than its server.
-  const isSame =
-    noted === undefined ? getCreationTime(server) <= Date.parse(backup.sealedAt) : Number(noted) === server.systemId;
-  return isSame || isUpgraded(server, backup, component);
+  return noted === undefined
+    ? getCreationTime({ systemId }) <= Date.parse(backup.sealedAt)
+    : Number(noted) === systemId;
 }
 
 /**

@@ -400,7 +400,7 @@ async function isLeftByMigration(vault: Vault, backup: NewBackup, name: string, 
 }
 
 /** Leaves out components without counters, and those with damaged receipts: `verify` reports these. */
-async function readPositions(vault: Vault, components: Manifest['components'], ofBackup = components) {
+export async function readPositions(vault: Vault, components: Manifest['components'], ofBackup = components) {
   const positions = await Promise.all(
     components.map(async ({ component, role, reads, start, end }) => {
       const keys = { start: start.key, end: end.key };

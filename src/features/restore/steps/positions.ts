@@ -25,6 +25,7 @@ import { comparePositionsAfterFailover } from '../failover/check.ts';
 import { pickAccessBeyondPlan } from '../shared/commands.ts';
 import { START_AGAIN } from '../shared/conditions.ts';
 import { isOverruled } from '../shared/confirmations.ts';
+import { assertNotBehindBackup } from '../shared/fallen-log.ts';
 import { ConditionFailed } from '../shared/run-errors.ts';
 import { isUnread } from '../shared/unread.ts';
 import { describeStepsForOutsideMembers, OUTSIDE_MEMBERS_TITLE } from '../shared/wording.ts';
@@ -68,7 +69,7 @@ export function buildCompareSteps(
       run.notes.set(RESTORED_AT, run.ctx.clock.now());
       forgetRestoredState(run);
       // If this fails, the conditions of the start read it again, and wait until they can.
-      await noteRestoredState(run, nodes).catch((error: unknown) => {
+      await noteRestoredState(run, plan, nodes).catch((error: unknown) => {
         if (!isUnread(error) && !isDatabaseGone(error) && !(error instanceof DatabaseUnseen)) throw error;
       });
     },
@@ -103,7 +104,11 @@ function forgetRestoredState({ notes }: RunState): void {
 }
 
 /** Checks the identities, and notes where each database is before its start. Reads all that it can before it rejects. */
-async function noteRestoredState(run: RunState, nodes: readonly RecoveredNode[]): Promise<void> {
+async function noteRestoredState(
+  run: RunState,
+  plan: DatabaseOrFailoverPlan,
+  nodes: readonly RecoveredNode[],
+): Promise<void> {
   const failures: LedgerholdError[] = [];
   for (const node of nodes) {
     const read = await tryRead(() => readPositions(run.ctx, node));
@@ -113,6 +118,7 @@ async function noteRestoredState(run: RunState, nodes: readonly RecoveredNode[])
     }
 
     await assertBackedUpIdentities(run, node, read.value);
+    if (!('moves' in plan)) await assertLogsReachBackups(run, plan, read.value);
     for (const { id, sum, identity, counters } of read.value) {
       run.notes.getOrSet(COMPARED_POSITION, id, sum);
       run.notes.getOrSet(COMPARED_IDENTITY, id, identity);
@@ -152,6 +158,18 @@ async function assertBackedUpIdentities(
   }
 }
 
+async function assertLogsReachBackups(
+  run: RunState,
+  plan: DatabasePlan,
+  positions: readonly Position[],
+): Promise<void> {
+  for (const { node, component, choice } of plan.parts) {
+    const reading = positions.find(({ id }) => id === `${node}/${component}`)?.reading;
+    if (choice.kind === 'time' && reading !== undefined)
+      await assertNotBehindBackup(run, { node, component, at: Date.parse(choice.at), reading }, 'after-replay');
+  }
+}
+
 /** What the comparison has shown, read again: each database is the node's own, and none is ahead of its source. */
 export function listPositionConditions(plan: DatabaseOrFailoverPlan, nodes: readonly RecoveredNode[]): RunCondition[] {
   const compared = nodes.filter((node) => node.prepared !== undefined && hasPositions(node));
@@ -159,7 +177,7 @@ export function listPositionConditions(plan: DatabaseOrFailoverPlan, nodes: read
     (node): RunCondition => ({
       id: `identity-${node.name}`,
       title: `${node.name} has its restored ledger and its own identity`,
-      read: (run) => checkOwnLedger(run, node, nodes),
+      read: (run) => checkOwnLedger(run, plan, node, nodes),
       remedy: START_AGAIN,
     }),
   );
@@ -174,11 +192,16 @@ export function listPositionConditions(plan: DatabaseOrFailoverPlan, nodes: read
   return compared.length === 0 ? [] : [...own, fit, ...ordering];
 }
 
-async function checkOwnLedger(run: RunState, node: RecoveredNode, all: readonly RecoveredNode[]): Promise<StepCheck> {
+async function checkOwnLedger(
+  run: RunState,
+  plan: DatabaseOrFailoverPlan,
+  node: RecoveredNode,
+  all: readonly RecoveredNode[],
+): Promise<StepCheck> {
   const { ctx, notes } = run;
   // A person has answered at the comparison for a database in RDS that this runner cannot reach.
   if (notes.has(RESTORED_STATE_UNREAD)) {
-    await noteRestoredState(run, all).catch((error: unknown) => {
+    await noteRestoredState(run, plan, all).catch((error: unknown) => {
       const isAnswered = error instanceof DatabaseUnseen && !isUnread(error) && notes.get(UNCOMPARED_COUNT) !== 0;
       if (!isAnswered) throw error;
     });

@@ -11,6 +11,7 @@ import { requireStillDone } from '../../shared/conditions.ts';
 import { listConfiguredDatabasesWithInvariants } from '../../survey/parts.ts';
 import { listCollationConditions } from '../volume/collations.ts';
 import { listClockStepNotices } from './clock-step.ts';
+import { inspectLogEnds } from './log-end.ts';
 import { listBackupServers } from './plan/backup-steps.ts';
 import { findPgBackRestConfig } from './plan/servers.ts';
 import { listPreparedNotices } from './prepared.ts';
@@ -81,7 +82,10 @@ export function buildServerSteps({ source, plan, nodes, down, reviewPoints }: Re
   const withoutBackups = servers.filter(
     ({ part, seq }) => seq === undefined && part.config && !getDatabaseRepositories(part.config).has(part.component),
   );
+  const toLogEnd = recoveries.flatMap(({ logEnd, parts }) => (logEnd === undefined ? [] : parts));
+  const inspected = configured.filter(({ id }) => toLogEnd.includes(id));
   return {
+    inspect: (run) => inspectLogEnds(run, inspected),
     check: steps.map(({ check }) => check),
     restored: [
       ...steps.flatMap(({ promote }) => [

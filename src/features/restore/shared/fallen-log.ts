@@ -1,0 +1,32 @@
+import { formatIsoSeconds, formatSetId } from '#core/names.ts';
+import { formatPositionDrop } from '#core/sets/rollback.ts';
+import { type BackupAhead, findBackupAhead, type LoggedState } from '#vault/sets/backup-ahead.ts';
+import type { RunState } from '../contracts/recovery.ts';
+import { isOverruled } from './confirmations.ts';
+import { ConditionFailed } from './run-errors.ts';
+
+// A log also replays a mistake, such as an old dump that was loaded into the live database.
+
+/** Rejects with `ConditionFailed` if a log gives a state that is behind the last backup before it. */
+export async function assertNotBehindBackup(
+  run: RunState,
+  state: LoggedState,
+  moment: 'before-stop' | 'after-replay',
+): Promise<void> {
+  const ahead = await findBackupAhead(await run.ctx.openVault(), state);
+  if (ahead === undefined || isOverruled(run, `identity-${state.node}`, 'behind')) return;
+
+  const { backup, drops } = ahead;
+  const id = formatSetId(backup.node, backup.seq);
+  const again = moment === 'before-stop' ? 'Run this again' : 'Run `ledgerhold restore run --abandon`, and start again';
+  throw new ConditionFailed(
+    {
+      title: `the log of ${state.node} has all that its backup has`,
+      remedy: `${again} with \`--at ${formatTimeOfBackup(ahead)}\`, the last time at which the database was seen whole. Only if you want the older state, add --done identity-${state.node} instead.`,
+    },
+    `it is behind ${id}: ${drops.map(formatPositionDrop).join(', ')}`,
+  );
+}
+
+/** The first whole second after the backup. */
+const formatTimeOfBackup = ({ backup }: BackupAhead): string => formatIsoSeconds(Date.parse(backup.sealedAt) + 1000);
