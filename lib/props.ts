@@ -355,6 +355,11 @@ export interface AdoptedVaultProps {
    * @default - false
    */
   readonly regionInNames?: boolean;
+  /**
+   * The date of the take-over, such as `2027-01-31`. For 14 days, `cdk` only warns of what it would refuse.
+   * @default - no recovery is in progress
+   */
+  readonly recoveryStarted?: string;
 }
 
 /** Resources that the stack uses, and does not create. No value may be a token. */

@@ -1,11 +1,13 @@
 import { Annotations, Stack } from 'aws-cdk-lib';
 import type { Construct } from 'constructs';
+import { appendRefusalNote, type RefusalPolicy } from '#config/aws/recovery-mark.ts';
 
-const adoptingStacks = new WeakSet<Stack>();
+const policies = new WeakMap<Stack, RefusalPolicy>();
 
-/** Turns the refusals in the stack of `scope` into warnings, because nothing may block a recovery. */
-export function markVaultAdopted(scope: Construct): void {
-  adoptingStacks.add(Stack.of(scope));
+/** Sets whether the refusals in the stack of `scope` are errors. A recovery of any network in that stack has priority. */
+export function setRefusalPolicy(scope: Construct, policy: RefusalPolicy | undefined): void {
+  const stack = Stack.of(scope);
+  if (policy?.note !== undefined && policies.get(stack)?.refuses !== false) policies.set(stack, policy);
 }
 
 /**
@@ -21,8 +23,11 @@ export function refuseAtSynthesis(scope: Construct, id: string, findProblem: () 
   scope.node.addValidation({ validate });
 }
 
-/** The same, for a validation or an aspect. Before those run, the stack may not be marked yet. */
+/** The same, for a validation or an aspect. Before those run, the stack may not have its policy yet. */
 export function addRefusal(scope: Construct, id: string, text: string): void {
-  if (adoptingStacks.has(Stack.of(scope))) Annotations.of(scope).addWarningV2(id, text);
-  else Annotations.of(scope).addError(`${text} [${id}]`);
+  const policy = policies.get(Stack.of(scope)) ?? { refuses: true };
+  const message = appendRefusalNote(text, policy);
+
+  if (policy.refuses) Annotations.of(scope).addError(`${message} [${id}]`);
+  else Annotations.of(scope).addWarningV2(id, message);
 }

@@ -22,7 +22,7 @@ export interface Remark {
   readonly id: string;
   readonly text: string;
   readonly warns: boolean;
-  /** Makes a warning an error, unless the stack has adopted a vault. */
+  /** Makes a warning an error, except during a recovery. */
   readonly refuses?: boolean;
 }
 

@@ -15,7 +15,7 @@ import { type AnyNodeProps, isChain, merge } from './prop-values.ts';
 export function applyAdoptedVault(scope: Construct, props: LedgerholdProps): LedgerholdProps {
   const { adoptedVault, bucket: _, secondVault, retention, retained, snapshotQuota, settings = {}, ...others } = props;
   if (adoptedVault === undefined) return props;
-  const { bucket, key, accessLogs, earlierKeys, regionInNames } = adoptedVault;
+  const { bucket, key, accessLogs, earlierKeys, regionInNames, recoveryStarted } = adoptedVault;
   if (!KEY_ARN.test(key) || !Array.isArray(earlierKeys as unknown) || earlierKeys.length === 0)
     throw new PropsInvalid('`adoptedVault` is incomplete', 'Paste it as `ledgerhold init --take-over` prints it.');
   const [, , , region = '', account = ''] = key.split(':');
@@ -52,7 +52,7 @@ export function applyAdoptedVault(scope: Construct, props: LedgerholdProps): Led
       secrets: (retained?.secrets ?? []).filter(isHere),
       ...(retained?.second && retained.second.key !== key && { second: retained.second }),
     },
-    settings: merge(kept, { aws: { regionInNames } }),
+    settings: merge(kept, { aws: { regionInNames }, recoveryStarted: settings['recoveryStarted'] ?? recoveryStarted }),
   };
 }
 

@@ -5,7 +5,7 @@ import type { Bucket } from 'aws-cdk-lib/aws-s3';
 import { planCopyDrillTasks } from '#config/aws/drill-tasks.ts';
 import { getRegionIfUsedInNames } from '#config/aws/named-region.ts';
 import { findCopyQuotaOverruns } from '#config/aws/problems.ts';
-import { hasAdoptedVault } from '#config/aws/second-account.ts';
+import { decideRefusals } from '#config/aws/recovery-mark.ts';
 import { getSecondFunctionNeeds } from '#config/aws/vpc-needs.ts';
 import { isChainNode } from '#config/order.ts';
 import type { Config } from '#config/schema.ts';
@@ -30,7 +30,7 @@ import { NetworkStack } from '../network/network-stack.ts';
 import { formatVpcEndpoints } from '../network/private-network.ts';
 import { setUploadEncryption } from '../permissions/bucket-encryption.ts';
 import { applyRolePath } from '../permissions/roles.ts';
-import { markVaultAdopted } from '../refusals.ts';
+import { setRefusalPolicy } from '../refusals.ts';
 import { RenewLocks } from '../retention/renew-locks.ts';
 import type { OwnVault } from '../storage/own-vault.ts';
 import { createOrImportRetainedKey } from '../storage/retained-key.ts';
@@ -65,7 +65,7 @@ export class SecondVaultStack extends NetworkStack {
     const regionInNames = getRegionIfUsedInNames(config);
     const sidSuffix = `Ledgerhold: second vault of ${network}`;
     super(app, config, getSecondVaultStackName(network, regionInNames), sidSuffix, { account, region });
-    if (hasAdoptedVault(config)) markVaultAdopted(this);
+    setRefusalPolicy(this, decideRefusals(config, new Date()));
     // The owner of the second account may deploy this stack alone.
     addRemarks(this, findCopyQuotaOverruns(config).map(toRemark));
     avoidAccessLogAcls(this);

@@ -1,6 +1,7 @@
 import { Annotations, Duration, Stack, Token } from 'aws-cdk-lib';
 import { Construct } from 'constructs';
 import { removeSecretsForStack } from '#config/aws/for-stack.ts';
+import { omitRecoveryMark } from '#config/aws/recovery-mark.ts';
 import { formatConfig } from '#config/yaml/format.ts';
 import { parseWithSourceMap } from '#config/yaml/source-map.ts';
 import { maskSecrets } from '#config/yaml/without-secrets.ts';
@@ -39,7 +40,7 @@ export class PublishedConfig extends Construct {
     const stack = Stack.of(this);
     const whole = parseWithSourceMap('', JSON.stringify(addDeployedValues(storage, props))).root as object;
     // Nothing here can encrypt, so the vault's copy lacks all that can hold a secret.
-    const { document: config, omitted } = maskSecrets(whole);
+    const { document: config, omitted } = maskSecrets(omitRecoveryMark(whole));
     const input = JSON.stringify({ config, omitted });
     const deployedBytes = Buffer.byteLength(input) + EXTRA_BYTES_PER_TOKEN * countTokens(input);
     if (deployedBytes > MAX_INPUT_BYTES) {

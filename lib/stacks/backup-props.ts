@@ -2,7 +2,7 @@ import { findLongCopyQueues } from '#config/aws/copy-queue.ts';
 import { getRegionIfUsedInNames } from '#config/aws/named-region.ts';
 import { groupNodesIntoStacks } from '#config/aws/node-groups.ts';
 import { findAwsProblems } from '#config/aws/problems.ts';
-import { hasAdoptedVault } from '#config/aws/second-account.ts';
+import { decideRefusals } from '#config/aws/recovery-mark.ts';
 import { listSharedServers } from '#config/aws/shared-servers.ts';
 import { getDeclaredQuotas, getSnapshotRetention, listRdsNodes } from '#config/aws/snapshots.ts';
 import { getFunctionNeeds } from '#config/aws/vpc-needs.ts';
@@ -103,7 +103,7 @@ export function buildBackupProps(config: Config): readonly [GroupProps, ...Group
       network,
       timeZone,
       group: index + 1,
-      hasAdoptedVault: hasAdoptedVault(config),
+      refusals: decideRefusals(config, new Date()),
       retention,
       listeners,
       members,

@@ -1,5 +1,6 @@
 import { Stack } from 'aws-cdk-lib';
 import type { Construct } from 'constructs';
+import type { RefusalPolicy } from '#config/aws/recovery-mark.ts';
 import { MESSAGE_SERVICES, type RouteNeeds } from '#core/aws/vpc-routes.ts';
 import { type AwsTarget, addStackOutput } from '../app/aws-target.ts';
 import { checkRequiredParts, markPartAdded, type RequiredPart } from '../app/own-app.ts';
@@ -9,15 +10,15 @@ import { PublishedConfig } from '../operator/published-config.ts';
 import type { Settings } from '../props.ts';
 import type { RecoveryScope } from '../recovery/scope.ts';
 import { RecoveryWorkflow } from '../recovery/workflow.ts';
-import { markVaultAdopted } from '../refusals.ts';
+import { setRefusalPolicy } from '../refusals.ts';
 import { LedgerBackup, type LedgerBackupProps } from '../sets/ledger-backup.ts';
 import { warnOfManyWeakReferences } from './weak-references.ts';
 
 export interface GroupBackupProps extends LedgerBackupProps {
   /** Notes and warnings about these nodes, which `cdk` prints during synthesis. Default: none. */
   readonly remarks?: readonly Remark[];
-  /** The deployment continues with the vault of a lost one, so `cdk` only warns of what it would refuse. Default: false. */
-  readonly hasAdoptedVault?: boolean;
+  /** During a recovery, `cdk` only warns of what it would refuse. Default: it refuses. */
+  readonly refusals?: RefusalPolicy;
   /** Account, Region and tags of the config. Default: those of the stack. */
   readonly aws?: AwsTarget | undefined;
   /** What the functions of all parts call from `aws.vpc`, for the output `Endpoints`. Default: no output. */
@@ -40,7 +41,7 @@ const NO_DOCUMENT: Remark = {
 export class GroupBackup extends LedgerBackup {
   constructor(scope: Construct, id: string, props: GroupBackupProps) {
     super(scope, id, props, props.aws);
-    if (props.hasAdoptedVault === true) markVaultAdopted(this);
+    setRefusalPolicy(this, props.refusals);
     addRemarks(this, props.remarks ?? []);
     markPartAdded(this.storage, `group-${props.group ?? 1}`);
     if (props.requiredParts !== undefined) checkRequiredParts(this, this.storage, props.requiredParts);

@@ -15,7 +15,7 @@ import { buildDeliveryProps, buildMemberApiProps } from '../members/list.ts';
 import { UpgradedMemberApi } from '../members/upgraded-api.ts';
 import type { GrantContext } from '../operator/grants.ts';
 import { EksFunction } from '../recovery/eks-function.ts';
-import { markVaultAdopted } from '../refusals.ts';
+import { setRefusalPolicy } from '../refusals.ts';
 import { buildReportsProps, Reports } from '../reports/reports.ts';
 import { buildBackupProps, buildChainProps, type GroupProps } from './backup-props.ts';
 import { GroupBackup, type GroupBackupProps } from './group-backup.ts';
@@ -45,7 +45,7 @@ export function createParts(config: Config, options: PartsOptions): GroupBackup 
   const [first, ...others] = restoreTokens(buildBackupProps(config));
   const place: PartsOptions['place'] = (part) => {
     const [scope, id] = options.place(part);
-    if (first.hasAdoptedVault === true) markVaultAdopted(scope);
+    setRefusalPolicy(scope, first.refusals);
     return [scope, id];
   };
   const placeGroup = (group: number, node?: string) =>

@@ -277,6 +277,12 @@ const Parts = z.strictObject({
     .describe(
       'On a spare machine: only tests, dry runs and reading work. `ledgerhold init --vault --rehearsal` writes it',
     ),
+  recoveryStarted: z.iso
+    .date({ error: 'write a date, such as 2027-01-31' })
+    .optional()
+    .describe(
+      'With an adopted vault: for 14 days from this date, `cdk` and `doctor` only warn of what they would refuse. `ledgerhold init --vault` writes it',
+    ),
   vault: VaultLocation,
   secondVault: defineExactlyOneSchema(LOCATION_SCHEMAS, {
     retention: Retention.describe(

@@ -15,6 +15,7 @@ import { AccountRootPrincipal, Role } from 'aws-cdk-lib/aws-iam';
 import { Key } from 'aws-cdk-lib/aws-kms';
 import { DatabaseInstance, DatabaseInstanceEngine, type DatabaseInstanceProps } from 'aws-cdk-lib/aws-rds';
 import { type ISecret, Secret } from 'aws-cdk-lib/aws-secretsmanager';
+import { toRecoveryMark } from '#config/aws/recovery-mark.ts';
 import { generateAgeIdentity } from '#io/crypto/age.ts';
 import { createSecondStack, Ledgerhold, type LedgerholdProps, type NodeProps } from '#lib/cdk.ts';
 import { UNBUNDLED } from '#lib/steps/step-lambda.ts';
@@ -110,9 +111,13 @@ test('the printed lines end every refusal, in both accounts', () => {
   expect(readMessages(app, 'error', 'Ledgerhold-acme-Second')).toEqual({});
 });
 
-test('a deployment that continues with its earlier vault only gets warnings, in both accounts', () => {
-  const vault = `arn:aws:kms:${env.region}:${env.account}:key/a`;
-  const app = defineNetwork({ network: { retained: { bucket: 'acme-kept', keys: { vault } } } });
+test('a retained vault is refused with the mark of a recovery, and with that mark only gets warnings, in both accounts', () => {
+  const retained = { bucket: 'acme-kept', keys: { vault: `arn:aws:kms:${env.region}:${env.account}:key/a` } };
+  const errors = readMessages(defineNetwork({ network: { retained } }), 'error');
+  const marks = Object.values(errors).map((text) => /`settings: { recoveryStarted: '(.+?)' }`/.exec(text)?.[1]);
+  expect(marks).toEqual(REFUSALS.map(() => expect.any(String)));
+
+  const app = defineNetwork({ network: { retained, settings: { recoveryStarted: marks[0] } } });
 
   expect(readMessages(app, 'error')).toEqual({});
   expect(readMessages(app, 'error', 'Ledgerhold-acme-Second')).toEqual({});
@@ -125,9 +130,14 @@ test('the take-over of a lost account only gets warnings, but an earlier signing
     bucket: secondVault.bucket,
     key: `arn:aws:kms:${env.region}:${env.account}:key/a`,
     earlierKeys,
+    recoveryStarted: toRecoveryMark(new Date()),
   };
+  const app = defineNetwork({ network: { adoptedVault } });
 
-  expect(readMessages(defineNetwork({ network: { adoptedVault } }), 'error')).toEqual({});
+  expect(readMessages(app, 'error')).toEqual({});
+  const { Outputs, Resources } = app.synth().getStackByName('Ledger').template;
+  expect(JSON.stringify(Outputs)).toContain('recoveryStarted');
+  expect(JSON.stringify(Resources)).not.toContain('recoveryStarted');
   expect(Object.keys(readMessages(defineNetwork({ network: { earlierKeys } }), 'error')).toSorted()).toEqual(REFUSALS);
 });
 

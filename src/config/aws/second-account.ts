@@ -77,12 +77,3 @@ export const awaitsTakeOver = ({ network, aws, vault: { s3 }, signing }: Config)
 export const usesFormerSecondVault = (config: Config): boolean =>
   awaitsTakeOver(config) ||
   (config.aws?.retained?.bucket !== undefined && config.aws.retained.keys.signing === undefined);
-
-/**
- * Whether a config continues with the vault of a lost deployment or machine. Nothing may block its recovery, so what
- * would refuse another config only warns. `init --vault` names the vault, and the keys that have signed it so far.
- */
-export function hasAdoptedVault({ aws, vault: { s3 }, signing }: Config): boolean {
-  const isFromInit = s3 !== undefined && (signing.earlier !== undefined || s3.asOf !== undefined);
-  return isFromInit || aws?.retained?.bucket !== undefined;
-}

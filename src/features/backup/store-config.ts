@@ -2,6 +2,7 @@ import { createHmac, randomBytes } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { Readable } from 'node:stream';
+import { omitRecoveryMark } from '#config/aws/recovery-mark.ts';
 import { formatConfig } from '#config/yaml/format.ts';
 import { parseWithSourceMap } from '#config/yaml/source-map.ts';
 import { maskSecrets } from '#config/yaml/without-secrets.ts';
@@ -23,7 +24,7 @@ export async function storeConfigOrWarn(ctx: Context): Promise<void> {
   const warn = createWarningReporter(ctx);
   const { network, nodes } = ctx.config;
   try {
-    const root = parseWithSourceMap('', ctx.configText).root as object;
+    const root = omitRecoveryMark(parseWithSourceMap('', ctx.configText).root as object);
     const about = { network, nodes: nodes.map(({ name }) => name), storedAt: toInstant(ctx.clock.now()) };
     const config = { ...about, ...(await toConfigContent(ctx, root)) };
 

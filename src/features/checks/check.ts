@@ -26,7 +26,7 @@ export interface Check {
 /** A check of the AWS account that needs no vault, so that it also runs before the first deployment. */
 export interface AccountCheck extends Pick<Check, 'id' | 'title'> {
   run(
-    ctx: Pick<CheckContext, 'config' | 'setNodes'> & Partial<Pick<CheckContext, 'isProbing'>>,
+    ctx: Pick<CheckContext, 'config' | 'setNodes' | 'clock'> & Partial<Pick<CheckContext, 'isProbing'>>,
   ): Promise<readonly CheckFinding[]>;
 }
 

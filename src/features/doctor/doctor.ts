@@ -127,7 +127,13 @@ export async function runPreDeployChecks(
   request: Pick<DoctorRequest, 'node'> = {},
 ): Promise<DoctorReport> {
   const setNodes = selectNamedOrEnabledNodes(ctx.config, request.node).filter(isSetNode);
-  const deployContext: DeployContext = { config: ctx.config, node: request.node, setNodes, isProbing: true };
+  const deployContext: DeployContext = {
+    config: ctx.config,
+    clock: ctx.clock,
+    node: request.node,
+    setNodes,
+    isProbing: true,
+  };
   const results = [toResult(ctx, CONFIG_CHECK, [toValidConfigFinding(ctx)])];
   for (const { id, title, run } of DEPLOY_CHECKS) {
     ctx.signal.throwIfAborted();

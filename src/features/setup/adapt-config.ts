@@ -1,4 +1,5 @@
 import { existsSync } from 'node:fs';
+import { toRecoveryMark } from '#config/aws/recovery-mark.ts';
 import type { moveToSecondAccount } from '#config/aws/second-account.ts';
 import type { Config, VaultLocation } from '#config/schema.ts';
 import { getBucketSettings, withBucketSettings } from '#stores/kinds.ts';
@@ -30,6 +31,7 @@ interface Adaptation {
   /** The result of `findUsableSigning`. Without it, the config names a new key file. */
   readonly usableSigning: Draft['signing'] | undefined;
   readonly rehearsal: boolean;
+  readonly now?: Date;
 }
 
 const NEW_SIGNING: Draft['signing'] = { keyFile: './signing-key.pem' };
@@ -54,7 +56,7 @@ export function listEarlierFingerprints({ draft, publicKeys }: FoundConfig): str
 }
 
 /** The config for this machine. Its first vault is the one in which the draft was found. */
-export function adaptConfig(found: FoundConfig, { usableSigning, rehearsal }: Adaptation): Draft {
+export function adaptConfig(found: FoundConfig, { usableSigning, rehearsal, now = new Date() }: Adaptation): Draft {
   const { isSecondVault, moved, asOf } = found;
   const { secondVault, retention, ...rest } = found.draft;
   const { earlier: _, ...signing } = usableSigning ?? NEW_SIGNING;
@@ -68,6 +70,7 @@ export function adaptConfig(found: FoundConfig, { usableSigning, rehearsal }: Ad
   return {
     ...(rehearsal && { rehearsal }),
     ...rest,
+    ...(rest.aws && { recoveryStarted: toRecoveryMark(now) }),
     ...(keepsRetention && retention && { retention }),
     ...moved,
     ...(!keepsRetention && { nodes: rest.nodes.map(withoutRetention) }),

@@ -66,8 +66,8 @@ export function setDeployedValuesInYaml(
   return Object.entries(parts).reduce((before, [key, value]) => setYamlKey(before, key, value), configYaml);
 }
 
-/** Replaces the value of a top-level key. A missing key is inserted before `nodes`, or else at the end. */
-function setYamlKey(configYaml: string, key: string, value: string): string {
+/** Replaces the value of a top-level key. A missing key is inserted before `nodes`, or else at the end. Throws `NotWritable`. */
+export function setYamlKey(configYaml: string, key: string, value: string): string {
   const { contents } = parseDocument(configYaml);
   if (!isMap(contents)) throw new NotWritable(key, value);
   const at = findPair(contents, 'nodes')?.key.range[0] ?? configYaml.length;

@@ -1,13 +1,17 @@
 import { parse } from 'yaml';
+import { toRecoveryMark } from '#config/aws/recovery-mark.ts';
 import { moveToSecondAccount } from '#config/aws/second-account.ts';
 import type { SetNode } from '#config/nodes.ts';
 import { isSetNode } from '#config/order.ts';
 import type { Config } from '#config/schema.ts';
+import { tryOrUndefined } from '#core/errors.ts';
 import { FILE } from '#core/kinds/file.ts';
 import { listData } from '#core/kinds/kinds.ts';
 import { WHOLE_NODE } from '#core/restore/backup-guard.ts';
 import type { RdsLocation } from '#core/restore/other-region.ts';
 import type { Vault } from '#core/vault.ts';
+import { rewriteFile } from '#io/system/replace-file.ts';
+import { readTextFile } from '#io/system/text-file.ts';
 import { isFingerprint, toFingerprint } from '#vault/logs/trust.ts';
 import { addAdoptionMark, readAdoptionMarks } from '#vault/sets/adoptions.ts';
 import { readRestoreLog } from '#vault/sets/backup-guard.ts';
@@ -23,6 +27,7 @@ import {
   NothingRetained,
   writeRetainedResourcesIntoConfig,
 } from './adopt-retained.ts';
+import { NotWritable, setYamlKey } from './deployed-config.ts';
 import type { TakeOverJson } from './json.ts';
 import { chooseStoredConfig, findVault, type RecoverRequest } from './recover-config.ts';
 
@@ -48,11 +53,25 @@ export async function takeOverSecondVault(ctx: Context): Promise<TakeOver> {
   await assertVaultBelongsToNetwork(await ctx.openVault(), network);
   await assertCallerAccount(aws);
   const deletedStack = await deleteStack(ctx, aws.region, s3.bucket);
-  if (!isAdopted) return { deletedStack, isAdopted, paused: [] };
+  if (!isAdopted) {
+    await renewRecoveryMark(ctx);
+    return { deletedStack, isAdopted, paused: [] };
+  }
   const lost = (await isDeployed(network, aws.region)) ? [] : nodes.filter(isSetNode);
   const paused = await pauseBackups(ctx, await ctx.openVault(), lost, { sparesRestored: true });
   await writeRetainedResourcesIntoConfig(ctx, { isTakingOver: true });
+  await renewRecoveryMark(ctx);
   return { deletedStack, isAdopted, paused };
+}
+
+/** `init --vault` may have run long ago, as a rehearsal. If the mark cannot be written, each refusal prints it. */
+async function renewRecoveryMark(ctx: Context): Promise<void> {
+  const file = ctx.resolvePath(ctx.configFile);
+  const text = await readTextFile(file);
+  const mark = toRecoveryMark(ctx.clock.now());
+
+  const marked = tryOrUndefined(() => setYamlKey(text, 'recoveryStarted', mark), NotWritable) ?? text;
+  if (marked !== text) await rewriteFile(file, marked);
 }
 
 /** The same for a team's own CDK app. It writes no file, and resolves to the prop. May be repeated until the deployment. */
@@ -104,12 +123,9 @@ export async function takeOverForConstruct(
   const earlierKeys = [
     ...new Set([...publicKeys.map(toFingerprint), ...(config.signing.earlier ?? []).filter(isFingerprint)]),
   ];
-  return {
-    deletedStack,
-    isAdopted: true,
-    paused,
-    adoptedVault: { bucket, key: keys.vault, accessLogs, earlierKeys, regionInNames },
-  };
+  const recoveryStarted = toRecoveryMark(ctx.clock.now());
+  const adoptedVault = { bucket, key: keys.vault, accessLogs, earlierKeys, regionInNames, recoveryStarted };
+  return { deletedStack, isAdopted: true, paused, adoptedVault };
 }
 
 async function assertCallerAccount({ account, region }: RdsLocation): Promise<void> {

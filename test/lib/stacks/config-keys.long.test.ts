@@ -106,6 +106,8 @@ test('no config key is silently ignored by an AWS deployment', () => {
   const effective = new Set(stored.map((key) => `nodes[].components.${key}`));
   // The recovery workflow reads it there too.
   effective.add('nodes[].deployment.eks.replicasIgnored');
+  // It decides only whether a problem is a warning.
+  effective.add('recoveryStarted');
   // The second account's quota decides only about warnings.
   for (const kind of ['instances', 'clusters']) effective.add(`secondVault.snapshotQuota.${kind}`);
   // It only tells whether two databases share a volume, which can change their order.

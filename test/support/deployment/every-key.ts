@@ -171,6 +171,7 @@ export const DEPLOYABLE: readonly object[] = [
         second: { key: createKeyArn('eu-west-1:222222222222'), accessLogs: 'earlier-second-logs' },
       },
     },
+    recoveryStarted: '2026-01-01',
     encryption: { kms: 'alias/own-key' },
     secondVault: { s3: { ...s3, pathStyle: true, asOf: '2026-01-01T00:00:00Z' } },
     nodes: [

@@ -1,6 +1,6 @@
 import { findLongCopyQueues } from '#config/aws/copy-queue.ts';
 import { findAwsProblems } from '#config/aws/problems.ts';
-import { hasAdoptedVault } from '#config/aws/second-account.ts';
+import { appendRefusalNote, decideRefusals } from '#config/aws/recovery-mark.ts';
 import { findSecretVersionOverruns } from '#config/aws/secret-versions.ts';
 import type { Config } from '#config/schema.ts';
 import type { CheckFinding } from '#core/checks/results.ts';
@@ -12,14 +12,16 @@ interface AwsConfigContext {
   readonly isDeploying?: boolean;
   /** Only `doctor` fails for what synthesis refuses. `status` judges the backups, which may still work. */
   readonly isProbing?: boolean;
+  readonly now?: Date;
 }
 
 /** Reports what the config alone shows about runs on AWS, such as a node whose every run must fail. */
 export const awsConfigCheck = {
   id: 'aws-config',
   title: 'runs on AWS',
-  run: async ({ config, names, isDeploying = false, isProbing = false }: AwsConfigContext): Promise<CheckFinding[]> => {
-    const refuses = isProbing && !hasAdoptedVault(config);
+  run: async (ctx: AwsConfigContext): Promise<CheckFinding[]> => {
+    const { config, names, isDeploying = false, isProbing = false, now = new Date() } = ctx;
+    const policy = isProbing ? decideRefusals(config, now) : { refuses: false };
 
     return [
       ...findAwsProblems(config, { isDeploying }),
@@ -28,10 +30,10 @@ export const awsConfigCheck = {
     ]
       .filter(({ subject }) => names === undefined || [config.network, ...names].includes(subject))
       .map(({ subject, severity, isRefused, message, remedy }) => ({
-        level: refuses && isRefused === true ? 'fail' : severity,
+        level: policy.refuses && isRefused === true ? 'fail' : severity,
         problem: 'AWS_CONFIG_UNSUITABLE',
         text: message,
-        remedy,
+        remedy: isRefused === true ? appendRefusalNote(remedy, policy) : remedy,
         subject,
         kind: 'usage',
       }));

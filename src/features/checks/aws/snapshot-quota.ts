@@ -1,4 +1,4 @@
-import { hasAdoptedVault } from '#config/aws/second-account.ts';
+import { appendRefusalNote, decideRefusals, type RefusalPolicy } from '#config/aws/recovery-mark.ts';
 import { getDeclaredQuotas } from '#config/aws/snapshots.ts';
 import { ALARMS } from '#core/alarms/alarms.ts';
 import { type CheckFinding, toFailFinding, toOkFinding, toWarnFinding } from '#core/checks/results.ts';
@@ -11,7 +11,7 @@ import type { AccountCheck } from '../check.ts';
 export const createSnapshotQuotaCheck = (fetchQuotas: (region?: string) => Promise<SnapshotQuotas>): AccountCheck => ({
   id: 'snapshot-quota',
   title: 'quota of snapshots',
-  run: async ({ config, isProbing = false }) => {
+  run: async ({ config, clock, isProbing = false }) => {
     if (computeRdsSnapshotBudgets(config).length === 0) return [];
     const { instance, cluster } = await fetchQuotas(config.aws?.region);
     const budgets = computeRdsSnapshotBudgets(config, { instance: instance.max, cluster: cluster.max });
@@ -26,9 +26,9 @@ export const createSnapshotQuotaCheck = (fetchQuotas: (region?: string) => Promi
       { instance, cluster },
       config.aws?.region,
     );
-    const refuses = isProbing && !hasAdoptedVault(config);
+    const policy = isProbing ? decideRefusals(config, clock.now()) : { refuses: false };
     const findings = [
-      ...budgets.map((budget) => toBudgetFinding(budget, refuses)),
+      ...budgets.map((budget) => toBudgetFinding(budget, policy)),
       ...overstated.map((each) => ({
         ...toWarnFinding('SNAPSHOT_QUOTA_CROWDED', each.text, each.remedy),
         alarm: crowded.alarm,
@@ -38,13 +38,13 @@ export const createSnapshotQuotaCheck = (fetchQuotas: (region?: string) => Promi
   },
 });
 
-function toBudgetFinding({ overrun, request, ...budget }: CheckedBudget, refuses: boolean): CheckFinding {
-  if (overrun !== undefined)
-    return (refuses || budget.failsOnDay === 1 ? toFailFinding : toWarnFinding)(
-      'SNAPSHOT_QUOTA_OVERRUN',
-      overrun.text,
-      overrun.remedy,
-    );
+function toBudgetFinding({ overrun, request, ...budget }: CheckedBudget, policy: RefusalPolicy): CheckFinding {
+  if (overrun !== undefined) {
+    // No recovery excuses a quota at which the next backup fails.
+    const applied = budget.failsOnDay === 1 ? { refuses: true } : policy;
+    const toFinding = applied.refuses ? toFailFinding : toWarnFinding;
+    return toFinding('SNAPSHOT_QUOTA_OVERRUN', overrun.text, appendRefusalNote(overrun.remedy, applied));
+  }
 
   const text = describeSnapshotBudget(budget);
   const mayOverrun = request !== undefined && (budget.most ?? 0) > budget.limit;

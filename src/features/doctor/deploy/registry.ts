@@ -27,12 +27,13 @@ const lockCheck = createRetainedObjectLockCheck(async () => (await importAccount
 export const DEPLOY_CHECKS: readonly DeployCheck[] = [
   {
     ...awsConfigCheck,
-    run: ({ config, node }) =>
+    run: ({ config, node, clock }) =>
       awsConfigCheck.run({
         config,
         names: node === undefined ? undefined : [node],
         isDeploying: true,
         isProbing: true,
+        now: clock.now(),
       }),
   },
   retainedCheck,

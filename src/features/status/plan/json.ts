@@ -69,7 +69,7 @@ export const BackupPlanJson = z.object({
       id: z.string(),
       subject: z.string(),
       severity: z.enum(['warn', 'fail']),
-      /** `cdk` and `doctor` refuse the config, unless it has adopted a vault. */
+      /** `cdk` and `doctor` refuse the config, except during a recovery. */
       isRefused: z.boolean().optional(),
       message: z.string(),
       remedy: z.string(),

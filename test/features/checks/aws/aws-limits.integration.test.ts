@@ -19,7 +19,9 @@ describe('the check of Lambda’s concurrency', () => {
       AWS_SECRET_ACCESS_KEY: 'dummy',
     });
     const config = buildConfig(Array.from({ length: nodeCount }, (_, index) => buildNode(`node-${index}`)));
-    return await catchAccessDeniedAsWarning(() => lambdaConcurrencyCheck.run({ config, setNodes: [] }));
+    return await catchAccessDeniedAsWarning(() =>
+      lambdaConcurrencyCheck.run({ config, setNodes: [], clock: { now: () => new Date(0) } }),
+    );
   }
 
   const allow = (quota: number, unreserved = quota) => ({

@@ -17,8 +17,10 @@ nodes: [{ name: p-1, protocol: canton, enabled: true, components: { participant:
 ${more}`,
   );
 
+const clock = { now: () => new Date('2027-01-20T12:00:00Z') };
+
 async function found(components: string, more = '', isProbing = true) {
-  const context = { config: config(components, more), isProbing } as unknown as CheckContext;
+  const context = { config: config(components, more), clock, isProbing } as unknown as CheckContext;
   const client = createFakeRds({ now: () => new Date(0) }).client({ maxAttempts: 1 });
   return createSnapshotQuotaCheck(() => fetchSnapshotQuotas(client)).run(context);
 }
@@ -35,13 +37,17 @@ test('`doctor` refuses, and says on which day the configured retention will exce
   expect(finding?.remedy).toContain('a quota of 216');
 });
 
-test('a quota that will be exceeded only warns in `status`, and for an adopted vault', async () => {
+test('a quota that will be exceeded only warns in `status`, and during a recovery', async () => {
   const retention = 'retention: { keepLast: 150 }\n';
   const retained = "{ bucket: kept, keys: { vault: 'arn:aws:kms:eu-central-1:111111111111:key/a' } }";
   const adopted = `aws: { account: '111111111111', region: eu-central-1, retained: ${retained} }`;
 
   expect(await found('{ rds: ledger-1 }', retention, false)).toMatchObject([{ level: 'warn' }]);
-  expect(await found('{ rds: ledger-1 }', retention + adopted)).toMatchObject([{ level: 'warn' }]);
+  expect(await found('{ rds: ledger-1 }', retention + adopted)).toMatchObject([
+    { level: 'fail', remedy: expect.stringContaining("recoveryStarted: '2027-01-20'") },
+  ]);
+  const recovering = `${retention}${adopted}\nrecoveryStarted: 2027-01-20`;
+  expect(await found('{ rds: ledger-1 }', recovering)).toMatchObject([{ level: 'warn' }]);
 });
 
 test('the snapshot quota is not queried if no database is in RDS', async () => {

@@ -25,7 +25,7 @@ async function check(keys: object, vpc: FakeVpc): Promise<string> {
     'ledgerhold.yaml',
     JSON.stringify({ network: 'acme', nodes: [inRds], ...keys }),
   );
-  const findings = await vpcCheck.run({ config, setNodes: [] });
+  const findings = await vpcCheck.run({ config, setNodes: [], clock: { now: () => new Date(0) } });
   return findings.map(({ level, problem = '', text }) => `${level} ${problem} ${text}`).join('\n');
 }
 
