@@ -42,6 +42,7 @@ rbac:
   # Lets the pod scale what the config names under deployment.kubernetes, so that `doctor` can check it and `restore run` use it.
   scale: false
   # Lets the pod take, list and delete volume snapshots in its namespace. Its ClusterRole may also retain and free their contents.
+  # From Kubernetes 1.30 on, an admission policy limits that role to the contents of Ledgerhold's own snapshots.
   snapshots: false
   # Rights only for the Job of `run`: those of `scale`. With `snapshots`, also for `apply --replace-claims`: to create and delete
   # claims in its namespace, and patch any PersistentVolume of the cluster, which is how it keeps the old volume.

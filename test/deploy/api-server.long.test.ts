@@ -203,7 +203,7 @@ nodes:
       apiVersion: SNAPSHOTS,
       kind: 'VolumeSnapshotContent',
       metadata: { name: 'one' },
-      spec: { driver: 'disk.test', deletionPolicy: 'Delete' },
+      spec: { driver: 'disk.test', deletionPolicy: 'Retain' },
       status: { snapshotHandle: 'handle' },
     });
     return {

@@ -45,7 +45,7 @@ export async function checkDatabaseVolume(
   const hasData = await isDataOnEbsVolume(session, volume.ebs);
   if (hasData === false)
     throw new WrongVolume(
-      `the data folder of ${component} is not on ${volume.ebs}, or is on other volumes too`,
+      `the data folder of ${component} is not on ${volume.ebs}, or is on other disks too`,
       'Set `ebs` to the one volume that `lsblk -o +SERIAL` shows for it on the server, or remove `volume` from the config to get dumps.',
     );
 

@@ -12,7 +12,7 @@ export const isLogOnDataVolume = (session: Session): Promise<boolean | undefined
   askServerShell(session, 'a=$(stat -Lc %d .) && b=$(stat -Lc %d pg_wal) || exit 1; [ $a = $b ] || exit 42');
 
 /**
- * Whether the data folder is on this EBS volume, and on no other. A Nitro instance shows a volume's id as the serial number
+ * Whether the data folder is on this EBS volume, and on no other disk. A Nitro instance shows a volume's id as the serial number
  * of its NVMe device. The script follows a partition to its disk, and LVM, RAID or encryption to the devices below.
  */
 export function isDataOnEbsVolume(
@@ -21,12 +21,17 @@ export function isDataOnEbsVolume(
   devices = '/sys/dev/block',
 ): Promise<boolean | undefined> {
   const script = [
-    'serials() { cat $1/device/serial $1/../device/serial; for d in $1/slaves/*; do [ -e $d ] && serials $d; done; }',
+    // One line for each disk at the bottom, also if it has no serial number.
+    `serials() {
+      if [ -e $1/partition ]; then serials $1/..
+      elif [ -n "$(ls $1/slaves)" ]; then for d in $1/slaves/*; do serials $d; done
+      else echo "disk:$(cat $1/device/serial)"; fi
+    }`,
     'n=$(stat -Lc %d .) || exit 1',
     `device=${devices}/$((n >> 8 & 0xfff)):$((n & 0xff | n >> 12 & 0xfff00))`,
-    'ids=$(serials $device 2>/dev/null | tr -d " -" | grep ^vol | sort -u)',
-    '[ -n "$ids" ] || exit 1',
-    `[ "$ids" = ${volumeId.replace('-', '')} ] || exit 42`,
+    'ids=$(serials $device 2>/dev/null | tr -d " -" | sort -u)',
+    'case $ids in *disk:vol*) ;; *) exit 1 ;; esac',
+    `[ "$ids" = disk:${volumeId.replace('-', '')} ] || exit 42`,
   ];
   return askServerShell(session, script.join('; '));
 }

@@ -13,7 +13,15 @@ const VOLUME = 'vol-0a1b2c3d4e5f67890';
 const SERIALS = { own: 'vol0a1b2c3d4e5f67890', other: 'vol0fffffffffffffff0', local: 'AWS1A2B3C4D5E6F7G8H9' };
 
 /** Block devices as Linux shows them: each links to the devices below it. */
-const MAPPED = { lvm: ['own/part'], encrypted: ['lvm'], striped: ['own', 'other'] };
+const MAPPED = {
+  lvm: ['own/part'],
+  encrypted: ['lvm'],
+  striped: ['own', 'other'],
+  spanning: ['own/part', 'local'],
+  encryptedSpanning: ['spanning'],
+  withoutSerial: ['own', 'loop'],
+  raid: ['own'],
+};
 
 describeWithPostgres('the EBS volume of a data folder', () => {
   let server: ThrowawayPostgres;
@@ -29,7 +37,13 @@ describeWithPostgres('the EBS volume of a data folder', () => {
     ['other', false],
     ['other/part', false],
     ['striped', false],
+    ['spanning', false],
+    ['encryptedSpanning', false],
+    ['withoutSerial', false],
+    ['raid/part', true],
+    ['spanning/part', false],
     ['local', undefined],
+    ['loop', undefined],
     ['absent', undefined],
   ])('is compared if the folder is on the device %s', async (device, wanted) => {
     await using folder = await createTempFolder();
@@ -39,8 +53,12 @@ describeWithPostgres('the EBS volume of a data folder', () => {
       await symlink(join(folder.path, target), join(folder.path, path));
     };
     for (const [disk, serial] of Object.entries(SERIALS)) {
-      for (const name of ['device', 'part']) await mkdir(join(folder.path, disk, name), { recursive: true });
+      await mkdir(join(folder.path, disk, 'device'), { recursive: true });
       await writeFile(join(folder.path, disk, 'device/serial'), `${serial}\n`);
+    }
+    for (const name of [...Object.keys(SERIALS), ...Object.keys(MAPPED), 'loop']) {
+      await mkdir(join(folder.path, name, 'part'), { recursive: true });
+      await writeFile(join(folder.path, name, 'part/partition'), '1\n');
     }
     for (const [name, below] of Object.entries(MAPPED))
       for (const [index, target] of below.entries()) await link(target, `${name}/slaves/${index}`);
