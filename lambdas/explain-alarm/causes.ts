@@ -1,5 +1,6 @@
 import * as z from 'zod';
 import { type Execution, parseCause } from '#core/aws/executions.ts';
+import { omitThirdPartyMessage } from '#core/text/failure.ts';
 
 /** What a log or an execution says about a problem. */
 export interface Cause {
@@ -44,15 +45,12 @@ const NodeField = z.object({ node: z.string() }).optional();
 /** A backup has a `run`, and a restore test is `asked` for. */
 const ExecutionInput = z.object({ run: NodeField, asked: NodeField });
 
-/** The message of such an error comes from Node.js or a library, and may quote secret data. `error` is that of `pg`. */
-const THIRD_PARTY_ERROR = /^(?!UsageError$)([\w$]*(Error|Exception)|error|Runtime\.UnhandledPromiseRejection)$/;
-
 export function toExecutionFailure({ id, status, input, error }: Execution): Cause {
   const { run, asked } = ExecutionInput.safeParse(input).data ?? {};
   const node = (run ?? asked)?.node;
   if (error === undefined) return { node, code: status, text: `The execution ${id} was ${status}.` };
 
   const { name, cause } = error;
-  const { message, remedy } = THIRD_PARTY_ERROR.test(name) ? parseCause('an unexpected error') : parseCause(cause);
+  const { message, remedy } = parseCause(omitThirdPartyMessage(name, cause ?? ''));
   return { node, code: name, text: `${name}: ${message} (execution ${id})`, remedy };
 }

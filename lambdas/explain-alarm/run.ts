@@ -3,7 +3,7 @@ import * as z from 'zod';
 import { ALARMS, type Alarm, type AlarmName } from '#core/alarms/alarms.ts';
 import { getNamePrefix } from '#core/aws/deployed-names.ts';
 import type { Execution } from '#core/aws/executions.ts';
-import { formatProblemMessage, type MessageTopic } from '#core/checks/messages.ts';
+import { formatProblemMessage, joinMessages, type MessageTopic } from '#core/checks/messages.ts';
 import { createStackSetup, PLAIN_SETUP, renderRemedy, type Setup } from '#core/checks/remedy.ts';
 import { type LedgerholdError, readOrElse } from '#core/errors.ts';
 import { tryParseJson } from '#core/parsing/json.ts';
@@ -51,21 +51,26 @@ export async function run(event: AlarmEvent, ports: ExplainAlarmPorts): Promise<
   // The newest of each kind stands for its repetitions.
   const problems = new Map(causes.map((cause) => [getProblemKey(alarm, cause), cause]));
 
-  // One cause on many nodes is one message.
-  const byCode = Map.groupBy(problems, ([key, { code }]) => `${reported.includes(key)} ${code}`);
-  let sent = 0;
-  for (const group of byCode.values()) {
-    const unreported = group.filter(([key]) => !reported.includes(key)).map(([, cause]) => cause);
-    const [main] = unreported;
-    if (main !== undefined) {
-      await ports.topic.publish(formatMessage(alarm, main, unreported, ports.site));
-      sent += 1;
-    }
-    // Also without a message, because the problem is then known to last.
-    for (const [problem] of group) ports.journal.note(REPORTED, { problem });
+  const isReported = (cause: Cause) => reported.includes(getProblemKey(alarm, cause));
+  const noteReported = (cause: Cause) => ports.journal.note(REPORTED, { problem: getProblemKey(alarm, cause) });
+
+  // The problem is known to last, so it is noted again without a message.
+  for (const cause of problems.values().filter(isReported)) noteReported(cause);
+
+  // One cause on many nodes is one problem.
+  const unreported = problems.values().filter((cause) => !isReported(cause));
+  const byCode = [...Map.groupBy(unreported, ({ code }) => code).values()];
+  const groups = byCode.flatMap(([main, ...others]) => (main === undefined ? [] : { main, all: [main, ...others] }));
+  const messages = joinMessages(groups, ({ main, all }) => formatMessage(alarm, main, all, ports.site));
+
+  // Each alarm has a call of its own, and one of each node or stack may be raised at the same time.
+  const isOneOfMany = alarm.parts.length > ports.site.part.length;
+  for (const [index, { message, items }] of messages.entries()) {
+    await ports.topic.publish(message, { isStaggered: isOneOfMany || index > 0 });
+    for (const cause of items.flatMap(({ all }) => all)) noteReported(cause);
   }
 
-  return { sent };
+  return { sent: messages.length };
 }
 
 /** Undefined for an alarm that has no explanation here, or that belongs to another stack of the same account. */

@@ -2,6 +2,7 @@ import { isDeepStrictEqual } from 'node:util';
 import {
   formatProblemMessage,
   formatTestMessage,
+  joinMessages,
   listDueProblems,
   type MessageTest,
   type MessageTopic,
@@ -18,7 +19,7 @@ import { readOpenProblems, storeOpenProblems } from '#vault/records/messages.ts'
 
 /** The messages of a function that measures problems, which say what is wrong. Neither method rejects if SNS or the vault fails. */
 export interface Messenger {
-  /** Sends a message for each new problem. Makes no request if this instance's last run has seen the same. */
+  /** Sends one message with the new problems. Makes no request if this instance's last run has seen the same. */
   sendNewProblems(run: MeasuringRun): Promise<void>;
   sendTest(network: string, sender: string): Promise<MessageTest>;
 }
@@ -28,6 +29,8 @@ export interface MeasuringRun extends Observation {
   /** Tells the watchdog's schedules and the deliveries apart. */
   readonly schedule: string;
   readonly setup: Setup;
+  /** Many schedules of this kind may run at once. */
+  readonly isStaggered?: boolean;
 }
 
 interface MessengerPorts extends VaultPorts {
@@ -45,9 +48,6 @@ interface Memory {
 
 /** The watchdog's runs are 5 minutes apart. After a longer time, another instance has had one, and may have stored a change. */
 const MEMORY_MS = 7.5 * 60_000;
-
-/** Further messages follow in the next runs, so that a run ends in time. */
-const MAX_MESSAGES_PER_RUN = 20;
 
 export function createMessenger(ports: MessengerPorts): Messenger {
   const memories = new Map<string, Memory>();
@@ -78,13 +78,17 @@ async function sendNewProblems(ports: MessengerPorts, run: MeasuringRun, memory:
   const before = isCurrent ? memory.problems : (stored ?? memory?.problems ?? []);
   let problems = trackProblems(before, run);
 
-  for (const due of listDueProblems(problems, run.findings).slice(0, MAX_MESSAGES_PER_RUN)) {
-    const message = formatProblemMessage(due, run.network, run.setup);
-    const isSent = await readOrElse(() => topic.publish(message).then(() => true), logFailure('message not sent'));
-    if (isSent !== true) break;
-
-    journal.note('message sent', { subject: message.subject });
-    problems = markSent(problems, due);
+  // Problems that do not fit into the first message follow in the next runs.
+  const due = listDueProblems(problems, run.findings);
+  const [first] = joinMessages(due, (problem) => formatProblemMessage(problem, run.network, run.setup));
+  if (first !== undefined) {
+    const publish = async () => {
+      await topic.publish(first.message, { isStaggered: run.isStaggered === true });
+      journal.note('message sent', { subject: first.message.subject });
+      return first.items;
+    };
+    for (const sent of (await readOrElse(publish, logFailure('message not sent'))) ?? [])
+      problems = markSent(problems, sent);
   }
 
   if (stored === undefined) return { at, problems, isStored: false };

@@ -1,5 +1,5 @@
 import * as z from 'zod';
-import { MessageTest } from '#core/checks/messages.ts';
+import { MessageTest, SubscribedTopic } from '#core/checks/messages.ts';
 import { WatchedNode } from '#core/checks/watched-node.ts';
 import { NetworkName } from '#core/names.ts';
 import { DeclaredQuotas } from '#core/snapshots/quota.ts';
@@ -27,9 +27,16 @@ export const watchdog = defineStep({
     /** With `ofNetwork`: the nodes of all groups. This call also watches the kept backups of every other node. */
     watched: z.array(z.string()).optional(),
     nodes: z.array(WatchedNode).max(1000),
-    /** From `notify test`: sends a test message, and measures nothing. */
+    /** From `notify test`: sends a test message, lists the topics, and measures nothing. */
     test: z.strictObject({ sender: z.string().max(300) }).optional(),
+    /** From `doctor`: only lists the topics with their subscriptions. */
+    listsTopics: z.boolean().optional(),
   }),
-  output: z.strictObject({ watched: z.int(), unreadable: z.int(), test: MessageTest.optional() }),
+  output: z.strictObject({
+    watched: z.int(),
+    unreadable: z.int(),
+    test: MessageTest.optional(),
+    topics: z.array(SubscribedTopic).optional(),
+  }),
   errors: [],
 });

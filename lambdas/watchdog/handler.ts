@@ -11,7 +11,7 @@ import { readSnapshotInventory } from '#aws/snapshots/inventory.ts';
 import { fetchSnapshotQuotas } from '#aws/snapshots/quotas.ts';
 import { createTopologyReader } from '#aws/snapshots/replication-topology.ts';
 import { describeSecurityGroup } from '#aws/snapshots/security-group.ts';
-import { MESSAGE_TOPIC } from '#core/checks/messages.ts';
+import { MESSAGE_TOPIC, SubscribedTopic, TOPIC_VARIABLES } from '#core/checks/messages.ts';
 import { getProtocol } from '#protocols/step-protocols.ts';
 import { withRequestLimit } from '#vault/access/request-limit.ts';
 import { createCachedRetainedSetsReader } from '#vault/rotation/retained-sets.ts';
@@ -24,6 +24,16 @@ import { run } from './run.ts';
 
 /** Timeouts in milliseconds. Kept short, because the watchdog runs again in 5 minutes. */
 const LIMITS = { requestHandler: { requestTimeout: 20_000, throwOnRequestTimeout: true } };
+
+async function listTopics(): Promise<SubscribedTopic[]> {
+  const topics: SubscribedTopic[] = [];
+  for (const kind of SubscribedTopic.shape.kind.options) {
+    const arn = process.env[TOPIC_VARIABLES[kind]];
+    if (arn !== undefined)
+      topics.push({ kind, arn, subscriptions: await openLambdaMessageTopic(arn).listSubscriptions() });
+  }
+  return topics;
+}
 
 export const handler = serve(watchdog, run, (env, journal) => {
   const kms = createAwsClient(KMSClient, LIMITS);
@@ -41,6 +51,7 @@ export const handler = serve(watchdog, run, (env, journal) => {
     lookupProtocol: getProtocol,
     gauges: createEmfGauges(),
     messenger: topic ? createMessenger({ vault, clock: ports.clock, topic, journal }) : undefined,
+    listTopics,
     publicKeyPem: createKmsSigner(kms, env.SIGNING_KEY).publicKeyPem,
     keys: [env.SIGNING_KEY],
     vaultKeys: [env.ENVELOPE_KEY, env.BUCKET_KEY],

@@ -1,3 +1,4 @@
+import type { SubscribedTopic } from '#core/checks/messages.ts';
 import type { SnapshotInventory } from '#core/copies/copies.ts';
 import type { Clock } from '#core/ports.ts';
 import type { SnapshotQuotas } from '#core/snapshots/quota.ts';
@@ -30,4 +31,5 @@ export interface WatchdogPorts
   readonly fetchSnapshotQuotas: () => Promise<SnapshotQuotas>;
   /** If absent, problems are only logged. */
   readonly messenger?: Messenger | undefined;
+  readonly listTopics?: () => Promise<SubscribedTopic[]>;
 }

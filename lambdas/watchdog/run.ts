@@ -52,8 +52,11 @@ const RETENTION_GAUGES = {
 const CHECK_TIMEOUT_SECONDS = 120;
 
 export async function run(input: InputOf<typeof watchdog>, ports: WatchdogPorts): Promise<OutputOf<typeof watchdog>> {
-  if (input.test === undefined) return watch(input, ports);
-  return { watched: 0, unreadable: 0, test: await ports.messenger?.sendTest(input.network, input.test.sender) };
+  if (input.test === undefined && input.listsTopics !== true) return watch(input, ports);
+
+  const test = input.test && (await ports.messenger?.sendTest(input.network, input.test.sender));
+  const hasFailed = test !== undefined && test.outcome !== 'sent';
+  return { watched: 0, unreadable: 0, test, topics: hasFailed ? undefined : await ports.listTopics?.() };
 }
 
 /** Runs the checks that need only the vault and AWS, and emits their gauges. What cannot be measured has no value. */
@@ -127,6 +130,7 @@ async function watch(input: InputOf<typeof watchdog>, given: WatchdogPorts): Pro
     findings: problems,
     network,
     schedule: nameSchedule(input),
+    isStaggered: !ofNetwork,
     setup,
   });
 

@@ -1,7 +1,7 @@
 import type { Topic } from 'aws-cdk-lib/aws-sns';
 import { Construct } from 'constructs';
 import { getDashboardName } from '#core/aws/deployed-names.ts';
-import { WATCHDOG_OUTPUT } from '#core/checks/messages.ts';
+import { TOPIC_VARIABLES, WATCHDOG_OUTPUT } from '#core/checks/messages.ts';
 import { addStackOutput } from '../app/aws-target.ts';
 import { addRolePermission } from '../permissions/grants.ts';
 import type { ResourceProps } from '../props.ts';
@@ -30,14 +30,25 @@ export class Watch extends Construct {
     this.messageTopic = this.topics.messages;
     this.watchdog = new Watchdog(this, storage, this.messageTopic.topicArn);
     this.topics.allowSendingMessages(this.watchdog.role);
-    addRolePermission(this.watchdog.role, {
-      because: 'It tells `notify test` who has subscribed.',
-      actions: ['sns:ListSubscriptionsByTopic'],
-      resources: [this.messageTopic.topicArn],
-    });
+    this.#allowListingSubscriptions(listeners);
     this.topics.explainer.addLogs('WATCHDOG_SILENT', this.watchdog.lambda);
 
     addStackOutput(this, WATCHDOG_OUTPUT, this.watchdog.lambda.functionArn);
     addStackOutput(this, 'MessageTopic', this.messageTopic.topicArn);
+  }
+
+  /** The stack's config omits the pager's URL, so the variable tells the command line that there is a pager. */
+  #allowListingSubscriptions({ pager }: Listeners): void {
+    const { all, pages, messages } = this.topics;
+    const { lambda, role } = this.watchdog;
+    lambda.addEnvironment(TOPIC_VARIABLES.alarms, all.topicArn);
+    if (pager !== undefined) lambda.addEnvironment(TOPIC_VARIABLES.pages, pages.topicArn);
+
+    const listed = pager === undefined ? [messages, all] : [messages, all, pages];
+    addRolePermission(role, {
+      because: 'It tells `doctor` and `notify test` who has subscribed.',
+      actions: ['sns:ListSubscriptionsByTopic'],
+      resources: listed.map(({ topicArn }) => topicArn),
+    });
   }
 }

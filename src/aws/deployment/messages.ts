@@ -1,10 +1,12 @@
+import { randomInt } from 'node:crypto';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { PublishCommand, paginateListSubscriptionsByTopic, SNSClient } from '@aws-sdk/client-sns';
-import type { MessageTopic } from '#core/checks/messages.ts';
+import type { MessageTopic, Subscription } from '#core/checks/messages.ts';
 import { defineError } from '#core/errors.ts';
 import { createAwsClient } from '../clients/create-client.ts';
 import { callAws, type ErrorRules } from '../clients/translate-error.ts';
 
-/** SNS cannot be reached, or refuses a call for the topic of the messages. */
+/** SNS cannot be reached, or refuses a call for a topic of the deployment. */
 export const MessageTopicUnavailable = defineError('MessageTopicUnavailable', 'external');
 
 const REMEDY =
@@ -13,30 +15,38 @@ const REMEDY =
 /** `notify test` waits for the answer, also if the subnets do not reach SNS. */
 const LIMITS = { maxAttempts: 2, requestHandler: { requestTimeout: 5_000, throwOnRequestTimeout: true } };
 
+/** If 100 functions each choose a moment within this time, more than ten share a second once in about 2,000 bursts. */
+const STAGGER_MS = 60_000;
+
+const toRules = (what: string, remedy: string): ErrorRules => ({
+  toError: ({ reason }) => new MessageTopicUnavailable(`${what}: ${reason}`, remedy),
+});
+
 /** For a Lambda step. */
-export function openLambdaMessageTopic(TopicArn: string): MessageTopic {
+export function openLambdaMessageTopic(TopicArn: string, wait: (ms: number) => Promise<void> = sleep): MessageTopic {
   const client = createAwsClient(SNSClient, LIMITS);
-  const toRules = (what: string): ErrorRules => ({
-    toError: ({ reason }) => new MessageTopicUnavailable(`${what} ${TopicArn}: ${reason}`, REMEDY),
-  });
 
   return {
-    publish: async ({ subject, text }) => {
-      const command = new PublishCommand({ TopicArn, Subject: subject, Message: text });
-      await callAws(toRules('a message could not be sent to'), () => client.send(command));
-    },
-    listSubscriptions: async () => {
-      const list = () => Array.fromAsync(paginateListSubscriptionsByTopic({ client }, { TopicArn }));
-      const pages = await callAws(toRules('SNS does not list the subscriptions of'), list);
+    publish: async ({ subject, text }, { isStaggered = false } = {}) => {
+      if (isStaggered) await wait(randomInt(STAGGER_MS));
 
-      return pages
-        .flatMap(({ Subscriptions = [] }) => Subscriptions)
-        .map(({ Protocol: protocol = '', Endpoint, SubscriptionArn = '' }) => ({
-          protocol,
-          address: protocol === 'email' ? Endpoint : undefined,
-          // Until then, and after the receiver has unsubscribed, SNS gives a word instead of an ARN.
-          isConfirmed: SubscriptionArn.startsWith('arn:'),
-        }));
+      const command = new PublishCommand({ TopicArn, Subject: subject, Message: text });
+      await callAws(toRules(`a message could not be sent to ${TopicArn}`, REMEDY), () => client.send(command));
     },
+    listSubscriptions: () => listSubscriptions(client, TopicArn, REMEDY),
   };
+}
+
+export async function listSubscriptions(client: SNSClient, TopicArn: string, remedy: string): Promise<Subscription[]> {
+  const list = () => Array.fromAsync(paginateListSubscriptionsByTopic({ client }, { TopicArn }));
+  const pages = await callAws(toRules(`SNS does not list the subscriptions of ${TopicArn}`, remedy), list);
+
+  return pages
+    .flatMap(({ Subscriptions = [] }) => Subscriptions)
+    .map(({ Protocol: protocol = '', Endpoint, SubscriptionArn = '' }) => ({
+      protocol,
+      address: protocol === 'email' ? Endpoint : undefined,
+      // Until then, and after the receiver has unsubscribed, SNS gives a word instead of an ARN.
+      isConfirmed: SubscriptionArn.startsWith('arn:'),
+    }));
 }

@@ -4,7 +4,7 @@ import type { RenderAdvice } from '../command.ts';
 
 export function formatNotifyTest(tests: readonly ReceiverTest[], render: RenderAdvice, isOfStack = false): string[] {
   const listReceivers = (wanted: ReceiverTest['status']) =>
-    tests.flatMap(({ status, receiver }) => (status === wanted ? receiver : [])).join(', ');
+    [...new Set(tests.flatMap(({ status, receiver }) => (status === wanted ? receiver : [])))].join(', ');
   const sent = listReceivers('sent');
   const failed = listReceivers('failed');
   const rows = tests.flatMap(({ status, receiver, reason, error }) => [
@@ -14,9 +14,6 @@ export function formatNotifyTest(tests: readonly ReceiverTest[], render: RenderA
   const success = isOfStack
     ? `The watchdog sent a test message to ${sent}. Check that it arrived.`
     : `Sent a test alarm and its all-clear to ${sent}. Check that both arrived.`;
-  return [
-    ...(failed === '' ? [] : [`The test ${isOfStack ? 'message' : 'alarm'} did not reach ${failed}.`]),
-    ...(sent === '' ? [] : [success]),
-    ...formatTable(rows),
-  ];
+  const failure = isOfStack ? `Not all notifications reach ${failed}.` : `The test alarm did not reach ${failed}.`;
+  return [...(failed === '' ? [] : [failure]), ...(sent === '' ? [] : [success]), ...formatTable(rows)];
 }

@@ -111,6 +111,40 @@ export function formatProblemMessage(problem: DueProblem, network: string, { for
   return toMessage(`${main.alarm} in ${network}: ${names.join(', ')}`, fields);
 }
 
+/** SNS accepts 256 KiB. The fields of one problem have at most 192,000 bytes. */
+const MAX_TEXT_BYTES = 250_000;
+const SEPARATOR = `\n${'-'.repeat(40)}\n\n`;
+
+/** A message about one or several problems. */
+export interface SharedMessage<Item> {
+  readonly message: Message;
+  readonly items: readonly Item[];
+}
+
+/** Joins messages in their order, as far as they fit. SNS suspends an address that gets more than ten mails a second. */
+export function joinMessages<Item>(items: readonly Item[], format: (item: Item) => Message): SharedMessage<Item>[] {
+  const groups: { subject: string; texts: string[]; items: Item[]; bytes: number }[] = [];
+  for (const item of items) {
+    const { subject, text } = format(item);
+    const bytes = new TextEncoder().encode(SEPARATOR + text).length;
+
+    let group = groups.at(-1);
+    if (group === undefined || group.bytes + bytes > MAX_TEXT_BYTES) {
+      group = { subject, texts: [], items: [], bytes: 0 };
+      groups.push(group);
+    }
+    group.texts.push(text);
+    group.items.push(item);
+    group.bytes += bytes;
+  }
+
+  return groups.map((group) => {
+    const more = group.items.length === 1 ? '' : ` (and ${group.items.length - 1} more)`;
+    const subject = group.subject.slice(0, MAX_SUBJECT_LENGTH - more.length) + more;
+    return { message: { subject, text: group.texts.join(SEPARATOR) }, items: group.items };
+  });
+}
+
 export const formatTestMessage = (network: string, sender: string): Message =>
   toMessage(`TEST in ${network}: nothing is wrong`, [
     `This is a test, and needs no action. ${sender} ran \`ledgerhold notify test\` for the network ${network}.`,
@@ -143,31 +177,39 @@ const maskSecretWords = (text: string): string =>
 
 const Failure = z.strictObject({ message: z.string(), remedy: z.string() });
 
+/** Only a subscription by email has an `address`, because a URL may be a secret. */
+const Subscription = z.strictObject({ protocol: z.string(), address: z.string().optional(), isConfirmed: z.boolean() });
+export type Subscription = z.infer<typeof Subscription>;
+
+/** A topic of a deployment. That of the pages is listed only if a pager is configured. */
+export const SubscribedTopic = z.strictObject({
+  kind: z.enum(['alarms', 'pages', 'messages']),
+  arn: z.string(),
+  subscriptions: z.array(Subscription),
+});
+export type SubscribedTopic = z.infer<typeof SubscribedTopic>;
+
 /** The watchdog's answer to a request for a test message. */
 export const MessageTest = z.discriminatedUnion('outcome', [
   z.strictObject({ outcome: z.literal('not sent'), failure: Failure }),
   /** SNS has accepted the message, but does not say who gets it. */
   z.strictObject({ outcome: z.literal('receivers unknown'), failure: Failure }),
-  z.strictObject({
-    outcome: z.literal('sent'),
-    /** Only a subscription by email has an `address`, because a URL may be a secret. */
-    subscriptions: z.array(
-      z.strictObject({ protocol: z.string(), address: z.string().optional(), isConfirmed: z.boolean() }),
-    ),
-  }),
+  z.strictObject({ outcome: z.literal('sent'), subscriptions: z.array(Subscription) }),
 ]);
 export type MessageTest = z.infer<typeof MessageTest>;
 
-export type Subscription = Extract<MessageTest, { outcome: 'sent' }>['subscriptions'][number];
-
 /** The SNS topic for messages. Both methods reject with a `LedgerholdError`. */
 export interface MessageTopic {
-  publish(message: Message): Promise<void>;
+  /** `isStaggered` first waits up to a minute, at random. It is for functions of which many may send at once. */
+  publish(message: Message, options?: { readonly isStaggered?: boolean }): Promise<void>;
   listSubscriptions(): Promise<Subscription[]>;
 }
 
 /** The variable with the topic's ARN. It is optional, because an update does not change code and variables at once. */
 export const MESSAGE_TOPIC = 'MESSAGE_TOPIC';
+
+/** The watchdog's variables with the topics whose subscriptions it lists. They are optional for the same reason. */
+export const TOPIC_VARIABLES = { alarms: 'ALARM_TOPIC', pages: 'PAGER_TOPIC', messages: MESSAGE_TOPIC } as const;
 
 /** The variable with the name of the stack that has the config, for the commands in the messages about members. */
 export const CONFIG_STACK = 'CONFIG_STACK';

@@ -13,7 +13,7 @@ import {
 import { assertBackupAllowed, listPossiblyReplacedSources } from '#core/restore/backup-guard.ts';
 import { describeOpenRun } from '#core/restore/open-step.ts';
 import { describeRollback, isProvisional } from '#core/sets/rollback.ts';
-import { describeStoredFailure } from '#core/text/failure.ts';
+import { describeStoredFailure, omitThirdPartyMessage } from '#core/text/failure.ts';
 import { getAgeSeconds } from '#core/time/age.ts';
 import { formatSeconds } from '#core/time/format-seconds.ts';
 import { isInFuture } from '#core/time/future.ts';
@@ -278,11 +278,13 @@ async function findFailedRun(node: CheckedNode, inspector: Inspector): Promise<C
     message,
     remedy = `Run \`ledgerhold backup --node ${node.name}\`. If the cause remains, its error says how to correct it.`,
   } = lease.error;
+  // A stack mails this text. The execution's history has the whole error.
+  const quoted = isOnAws ? omitThirdPartyMessage(name, message) : message;
   const lost = await findLostDatabase(inspector.vault, lease);
   // Only a warning, because the cause may be mended by now. A run that a person stopped raises no alarm.
   const finding = toWarnFinding(
     'BACKUP_FAILED',
-    `${node.name}: the backup for ${lease.slot} failed: ${describeStoredFailure({ name, message })}`,
+    `${node.name}: the backup for ${lease.slot} failed: ${describeStoredFailure({ name, message: quoted })}`,
     lost?.remedy ?? remedy,
   );
   if (name === 'Interrupted') return [finding];

@@ -7,14 +7,30 @@ import { startStack } from '../../support/restore/rds-stack.ts';
 const WATCHDOG = '<member><OutputKey>LedgerholdWatchdog</OutputKey><OutputValue>watchdog</OutputValue></member>';
 const NO_STACK = '<ErrorResponse><Error><Code>ValidationError</Code><Message>no</Message></Error></ErrorResponse>';
 
+const toTopicArn = (name: string) => `arn:aws:sns:eu-west-1:111111111111:${name}`;
+const SECOND_OUTPUTS = ['AlarmTopic', 'PagerTopic', 'MessageTopic']
+  .map((key) => `<member><OutputKey>${key}</OutputKey><OutputValue>${toTopicArn(key)}</OutputValue></member>`)
+  .join('');
+const SECOND_STACK = `<R><DescribeStacksResult><Stacks><member><Outputs>${SECOND_OUTPUTS}</Outputs></member></Stacks></DescribeStacksResult></R>`;
+
+function formatSubscriptions(isPending: boolean): string {
+  const arn = isPending ? 'PendingConfirmation' : toTopicArn('topic:1');
+  const member = `<member><Protocol>email</Protocol><Endpoint>a@example.com</Endpoint><SubscriptionArn>${arn}</SubscriptionArn></member>`;
+  return `<R><ListSubscriptionsByTopicResult><Subscriptions>${member}</Subscriptions></ListSubscriptionsByTopicResult></R>`;
+}
+
 /** The test's stack, with a watchdog. A stack named `Gone` does not exist, and STS names `caller.name`. */
 async function startAccount(more = '') {
   const stack = await startStack({ more });
   const formation = process.env['AWS_ENDPOINT_URL_CLOUDFORMATION'] ?? '';
-  const state = { caller: 'ann', answer: {} };
+  const state = { caller: 'ann', answer: {}, requests: [] as string[] };
 
   const aws = await serve(async (request, response) => {
     const body = await readRequestBody(request);
+    state.requests.push(body);
+    if (body.includes('-Second')) return response.end(SECOND_STACK);
+    if (body.includes('ListSubscriptionsByTopic'))
+      return response.end(formatSubscriptions(body.includes('AlarmTopic')));
     if (request.url?.includes('/functions/watchdog/')) return response.end(JSON.stringify(state.answer));
     if (body.includes('StackName=Gone')) return response.writeHead(400).end(NO_STACK);
     if (body.includes('GetCallerIdentity')) {
@@ -24,7 +40,8 @@ async function startAccount(more = '') {
     const described = await (await fetch(formation, { method: 'POST', body })).text();
     return response.end(described.replace('<Outputs>', `$&${WATCHDOG}`));
   });
-  for (const service of ['CLOUDFORMATION', 'LAMBDA', 'STS']) process.env[`AWS_ENDPOINT_URL_${service}`] = aws.origin;
+  for (const service of ['CLOUDFORMATION', 'LAMBDA', 'SNS', 'STS'])
+    process.env[`AWS_ENDPOINT_URL_${service}`] = aws.origin;
 
   const stop = async () => {
     await aws[Symbol.asyncDispose]();
@@ -76,7 +93,7 @@ test('a report, an approval and a recovery name the caller in STS, and two sessi
   expect(restored).toMatchObject([{ user: expect.stringMatching(/OnCall\/bob$/) }]);
 });
 
-test('`notify test --stack` fails for each address that gets no message', async () => {
+test('`notify test` fails for each address that gets no message, also with a stack of an earlier release', async () => {
   await using account = await startAccount('notify: { emails: [a@example.com, b@example.com, c@example.com] }\n');
   const subscriptions = [
     { protocol: 'email', address: 'a@example.com', isConfirmed: true },
@@ -87,11 +104,70 @@ test('`notify test --stack` fails for each address that gets no message', async 
     code: 'NOT_SENT',
     receivers: [
       { receiver: 'a@example.com', status: 'sent' },
-      { receiver: 'b@example.com', status: 'failed', error: { message: 'the subscription is not confirmed' } },
+      { receiver: 'b@example.com', status: 'failed', error: { message: expect.stringContaining('not confirmed') } },
       { receiver: 'c@example.com', status: 'failed', error: { remedy: expect.stringContaining('aws sns subscribe') } },
+      { receiver: 'alarms', status: 'skipped', reason: expect.stringContaining('deploy the stack') },
     ],
   });
 
   account.state.answer = { errorMessage: 'Task timed out' };
   expect(await account.json('notify', 'test')).toMatchObject({ code: 'WATCHDOG_UNAVAILABLE' });
+});
+
+const NOTIFY = 'notify: { emails: [a@example.com] }\n';
+const ADDRESS = { protocol: 'email', address: 'A@example.com', isConfirmed: true };
+const PAGER = { protocol: 'https', isConfirmed: true };
+
+function createAnswer(alarms: object[], pages?: object[]) {
+  const byKind = Object.entries({ alarms, messages: [ADDRESS], ...(pages && { pages }) });
+  const topics = byKind.map(([kind, subscriptions]) => ({ kind, arn: toTopicArn(kind), subscriptions }));
+  return { test: { outcome: 'sent', subscriptions: [ADDRESS] }, topics };
+}
+
+test('`notify test` and `doctor` fail for an address that gets no alarm, and for a pager that gets no page', async () => {
+  await using account = await startAccount(NOTIFY);
+  const runDoctor = async () => (await account.cli('doctor', '--stack', 'Ledger')).stdout;
+
+  account.state.answer = createAnswer([ADDRESS], [PAGER]);
+  expect(await account.json('notify', 'test')).toMatchObject({
+    code: 'SENT',
+    receivers: [{ status: 'sent' }, { receiver: 'pager', status: 'skipped' }],
+  });
+  expect(await runDoctor()).not.toContain('the subscription');
+
+  account.state.answer = createAnswer([], [{ ...PAGER, isConfirmed: false }]);
+  const toFailure = (kind: string) => ({
+    status: 'failed',
+    error: { remedy: expect.stringContaining(toTopicArn(kind)) },
+  });
+  expect(await account.json('notify', 'test')).toMatchObject({
+    code: 'NOT_SENT',
+    receivers: [
+      { receiver: 'a@example.com', ...toFailure('alarms') },
+      { receiver: 'pager', ...toFailure('pages') },
+    ],
+  });
+
+  account.state.requests.length = 0;
+  expect(await runDoctor()).toMatch(
+    /^ *fail.*a@example.com: the subscription to the alarms has expired[^]*pager: the subscription/im,
+  );
+  expect(account.state.requests.join()).not.toContain('sender');
+
+  account.state.answer = { errorMessage: 'Task timed out' };
+  expect(await runDoctor()).toContain('the subscriptions were not checked');
+});
+
+test.each([
+  [
+    '111111111111',
+    [{ receiver: 'a@example.com', error: { message: expect.stringMatching(/-Second, .* alarms is not confirmed/) } }],
+  ],
+  ['222222222222', [{ status: 'sent' }, { status: 'skipped', reason: expect.stringContaining('list-subscriptions') }]],
+])('`notify test` covers the topics of a second vault in the account %s', async (id, receivers) => {
+  const s3 = `{ bucket: acme-second, account: '${id}', region: eu-west-1 }`;
+  await using account = await startAccount(`${NOTIFY}secondVault: { s3: ${s3} }\n`);
+  account.state.answer = createAnswer([ADDRESS]);
+
+  expect(await account.json('notify', 'test')).toMatchObject({ receivers });
 });

@@ -39,6 +39,18 @@ test('each suspended member is reported once, also while the alarm is raised for
   }
 });
 
+test('members with different problems share a message', async () => {
+  const members = Array.from({ length: 12 }, (_, n) => `bank-${n}`);
+  const { lookLater, suspend } = await startDeliveries(...members);
+  for (const member of members.slice(6)) await suspend(member);
+
+  const [message, ...others] = await lookLater(7);
+
+  expect(others).toEqual([]);
+  for (const member of members) expect(message?.text).toMatch(new RegExp(`^Concerns: .*\\b${member}\\b`, 'm'));
+  expect(await lookLater()).toEqual([]);
+});
+
 test('a member that lags is reported once, and again if it lags after it has caught up', async () => {
   const { lookLater, turn, history } = await startDeliveries('bank-a');
   const lags = [

@@ -18,6 +18,7 @@ function startAccount(site = FIRST) {
   const world = { time: Date.parse('2026-12-30T12:00:00Z'), isLogDown: false, isTopicDown: false };
   const entries: { group: string; at: number; message: string }[] = [];
   const executions: Execution[] = [];
+  const staggered: boolean[] = [];
   const log = (group: string, message: string, fields: object) =>
     void entries.push({ group, at: world.time, message, ...fields });
   const fail = (node: string, name: string) =>
@@ -30,7 +31,8 @@ function startAccount(site = FIRST) {
       site,
       journal: { note: (what, about) => log('own', what, about), failure: () => {} },
       topic: {
-        publish: async (message) => {
+        publish: async (message, { isStaggered = false } = {}) => {
+          staggered.push(isStaggered);
           if (world.isTopicDown) throw new MessageTopicUnavailable('SNS is away', 'Wait.');
           messages.push(message);
         },
@@ -43,7 +45,7 @@ function startAccount(site = FIRST) {
     });
     return messages;
   };
-  return { world, executions, log, fail, raise };
+  return { world, executions, log, fail, raise, staggered };
 }
 
 const listSubjects = (messages: readonly Message[]): string[] => messages.map(({ subject }) => subject);
@@ -64,14 +66,38 @@ test('a failure that raises its alarm every hour is sent once, and again if it r
   expect(await failAfter(5)).toHaveLength(1);
 });
 
-test('one cause on several nodes is one message, and a further node or cause is another', async () => {
+test('one cause on several nodes is one message, and further nodes and causes share another', async () => {
   const { fail, raise } = startAccount();
   for (const node of ['a', 'b', 'a']) fail(node, 'VaultUnavailable');
   expect(listSubjects(await raise('RETENTION_FAILED'))).toEqual(['Ledgerhold: RETENTION_FAILED in acme: a, b']);
 
   fail('c', 'VaultUnavailable');
   fail('a', 'RetentionRefused');
-  expect(listSubjects(await raise('RETENTION_FAILED')).map((subject) => subject.at(-1))).toEqual(['c', 'a']);
+  expect(await raise('RETENTION_FAILED')).toEqual([
+    {
+      subject: 'Ledgerhold: RETENTION_FAILED in acme: c (and 1 more)',
+      text: expect.stringMatching(/Concerns: c .*VaultUnavailable.*Concerns: a .*RetentionRefused/s),
+    },
+  ]);
+  expect(await raise('RETENTION_FAILED')).toEqual([]);
+});
+
+test('causes that exceed the size of a message follow in staggered ones', async () => {
+  const { fail, raise, staggered } = startAccount();
+  for (let n = 0; n < 1000; n++) fail('bank', `Refusal${n}`);
+
+  const texts = (await raise('RETENTION_FAILED')).map(({ text }) => text);
+
+  expect(staggered).toEqual([false, true]);
+  expect(texts.join().match(/^Cause: /gm)).toHaveLength(1000);
+  for (const text of texts) expect(Buffer.byteLength(text)).toBeLessThan(256 * 1024);
+});
+
+test('the message about an alarm of one node is staggered, because all nodes may raise it at once', async () => {
+  const { raise, staggered } = startAccount();
+  for (const name of ['RETENTION_FAILED', 'Drills_bank_DRILL_OVERDUE']) await raise(name);
+
+  expect(staggered).toEqual([false, true]);
 });
 
 test('a repeated event is sent once, but an alarm that has ended in between is sent again', async () => {
@@ -143,7 +169,7 @@ test('a secret in the error of an execution does not reach the message', async (
   }
 
   const messages = await raise('REASON_UNTOLD');
-  expect(messages).toHaveLength(2);
+  expect(messages[0]?.text.match(/^Cause: /gm)).toHaveLength(2);
   expect(JSON.stringify(messages)).not.toContain(secret);
 });
 

@@ -2,15 +2,17 @@ import { expect, test } from '@jest/globals';
 import { MessageTopicUnavailable } from '#aws/deployment/messages.ts';
 import type { Message } from '#core/checks/messages.ts';
 import { WatchedNode } from '#core/checks/watched-node.ts';
-import { NetworkName, NodeName, Sha256, toInstant } from '#core/names.ts';
+import { Fence, NetworkName, NodeName, Sha256, toInstant } from '#core/names.ts';
 import { type Vault, VaultUnavailable } from '#core/vault.ts';
+import { run as claimSlot } from '#lambdas/claim-slot/run.ts';
+import { run as failRun } from '#lambdas/fail-run/run.ts';
 import { createMessenger } from '#lambdas/shared/messenger.ts';
 import type { WatchdogPorts } from '#lambdas/watchdog/ports.ts';
 import { run } from '#lambdas/watchdog/run.ts';
 import { forwardVault } from '#vault/access/forward.ts';
 import { recordOlderTest } from '#vault/sets/older-tests.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
-import { generateKeys, runToyBackup, toyProtocol } from '../../support/sets/toy-sets.ts';
+import { buildToyRun, generateKeys, runToyBackup, toyProtocol } from '../../support/sets/toy-sets.ts';
 
 const SLOT = '2026-11-01T08:00:00Z';
 const KEY = 'arn:aws:kms:eu-central-1:111111111111:key/backups';
@@ -47,7 +49,9 @@ async function startWatch(names = ['toy-1']) {
   };
 
   const messages: Message[] = [];
-  const publish = async (message: Message) => {
+  const staggered: boolean[] = [];
+  const publish = async (message: Message, { isStaggered = false } = {}) => {
+    staggered.push(isStaggered);
     requests.push('publish');
     if (world.isTopicDown) throw new MessageTopicUnavailable('SNS is away', 'Wait.');
     messages.push(message);
@@ -89,7 +93,7 @@ async function startWatch(names = ['toy-1']) {
     };
   };
   const listOwnRequests = () => requests.filter((each) => each === 'publish' || each.startsWith('canary/'));
-  return { stored, keys, nodes, world, gauges, startInstance, turn: startInstance(), listOwnRequests };
+  return { stored, keys, nodes, world, gauges, startInstance, turn: startInstance(), listOwnRequests, staggered };
 }
 
 test('a new problem is sent once, with its node, cause and remedy', async () => {
@@ -108,6 +112,43 @@ test('a new problem is sent once, with its node, cause and remedy', async () => 
   expect([...(await turn()), ...(await startInstance()())]).toEqual([]);
 });
 
+test('the problems of one run share a message, and each is sent once', async () => {
+  const names = Array.from({ length: 25 }, (_, n) => `toy-${n}`);
+  const { stored, turn } = await startWatch(names);
+  for (const node of names) await stored.remove(`sets/${node}/runs/${SLOT}/1/app.bin`);
+
+  const [message, ...others] = await turn();
+
+  expect(others).toEqual([]);
+  expect(message?.subject).toMatch(/^Ledgerhold: SET_DAMAGED in toy-net: toy-\d+ \(and 24 more\)$/);
+  expect(message?.text.match(/^Remedy: /gm)).toHaveLength(25);
+  expect(await turn()).toEqual([]);
+});
+
+test('only the schedules of further stacks stagger their messages', async () => {
+  const { stored, turn, staggered } = await startWatch();
+  await stored.remove(`sets/toy-1/runs/${SLOT}/1/app.bin`);
+
+  for (const ofNetwork of [true, false]) await turn({ ofNetwork });
+
+  expect(staggered).toEqual([false, true]);
+});
+
+test('the message of a failed backup does not quote a library’s error', async () => {
+  const { stored, world, turn } = await startWatch();
+  const secret = crypto.randomUUID();
+  const ports = { vault: stored, clock: { now: () => new Date(world.time) }, isHolderGone: () => false };
+  const failed = buildToyRun('2026-11-01T08:04:00Z');
+  await claimSlot({ run: failed, holder: 'execution' }, ports);
+  const failure = { Error: 'SyntaxError', Cause: `${secret} is not valid JSON` };
+  await failRun({ run: failed, fence: Fence.parse(1), failure }, ports);
+
+  const texts = (await turn()).map(({ text }) => text).join();
+
+  expect(texts).toContain('an unexpected error (error code SyntaxError)');
+  expect(texts).not.toContain(secret);
+});
+
 test('a failed test of an older backup is sent', async () => {
   const { stored, keys, turn } = await startWatch();
   const at = toInstant(new Date('2026-11-01T08:02:00Z'));
@@ -124,10 +165,9 @@ test('a failed test of an older backup is sent', async () => {
     endedAt: at,
   });
 
-  expect(await turn()).toContainEqual({
-    subject: 'Ledgerhold: OLDER_TEST_FAILED in toy-net: toy-1',
-    text: expect.stringContaining('no tables'),
-  });
+  expect(await turn()).toMatchObject([
+    { text: expect.stringMatching(/the older backup .* no tables\n\n.*\n\nAlarm: OLDER_TEST_FAILED/) },
+  ]);
 });
 
 test('a database that lacks its declared standby is sent', async () => {

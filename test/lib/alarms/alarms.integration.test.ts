@@ -169,6 +169,19 @@ describe('the watchdog', () => {
     expect(JSON.stringify(writes).match(/\/acme\/[^"]*/g)).toEqual(['/acme/canary/messages/*']);
   });
 
+  test('it knows all three topics, and may list their subscriptions', () => {
+    const topics = Object.keys(made.template.findResources('AWS::SNS::Topic')).map((Ref) => ({ Ref }));
+    const toRef = (name: string) => topics.find(({ Ref }) => Ref.includes(name));
+    const Variables = { ALARM_TOPIC: toRef('All'), PAGER_TOPIC: toRef('Pages'), MESSAGE_TOPIC: toRef('Messages') };
+    made.template.hasResourceProperties('AWS::Lambda::Function', { Environment: { Variables } });
+
+    const statements = Object.values(made.template.findResources('AWS::IAM::Policy')).flatMap(
+      (each) => each['Properties'].PolicyDocument.Statement,
+    );
+    const listing = statements.filter(({ Action }) => Action.includes('sns:ListSubscriptionsByTopic'));
+    expect(listing.flatMap(({ Resource }) => Resource)).toEqual(expect.arrayContaining(Object.values(Variables)));
+  });
+
   test('the addresses of `notify.emails` are subscribed to its messages, which no alarm uses', () => {
     const Subscription = [{ Protocol: 'email', Endpoint: 'ops@example.com' }];
     const [topic = '', ...others] = Object.keys(

@@ -4,17 +4,21 @@ import { delimiter, join } from 'node:path';
 import { isBackedUpOnAws } from '#config/aws/capture-sources.ts';
 import type { Config } from '#config/schema.ts';
 import { findSecretReferences, readSecret } from '#config/secrets.ts';
+import { getStackName } from '#core/aws/deployed-names.ts';
 import {
   type CheckFinding,
   catchErrorAsFinding,
   toFailFinding,
   toOkFinding,
+  toSkippedFinding,
   toWarnFinding,
 } from '#core/checks/results.ts';
+import { readOrElse } from '#core/errors.ts';
 import type { LoadedConfig } from '../../shared/config.ts';
-import type { Check } from '../check.ts';
+import { checkSecondVaultReceivers, findMissedReceivers, type MissedReceiver } from '../aws/subscriptions.ts';
+import type { Check, CheckContext } from '../check.ts';
 
-/** Checks that the secrets and the program for notifications exist. Sends no notification. */
+/** Checks that the secrets and the program for notifications exist, and a stack's subscriptions. Sends no notification. */
 export const notificationsCheck: Check = {
   id: 'notify',
   title: 'alarms',
@@ -34,9 +38,9 @@ export const notificationsCheck: Check = {
       const remedy = 'Name a program that this user may run, by its path if it is not on PATH.';
       findings.push(toFailFinding('NOTIFY_COMMAND_MISSING', `notify.command: there is no program ${program}`, remedy));
     }
-    findings.push(...checkReceivers(ctx.config));
+    findings.push(...checkReceivers(ctx.config), ...(await checkSubscriptions(ctx)));
     const configured = listReceivers(notify).join(', ');
-    if (findings.length === 0)
+    if (findings.every(({ level }) => level === 'ok') && configured !== '')
       findings.push(toOkFinding(`configured: ${configured}. Nothing was sent; \`ledgerhold notify test\` does that`));
     return [...findings, ...recommendDeadMansSwitch(ctx.config)];
   },
@@ -59,10 +63,62 @@ function recommendDeadMansSwitch(config: Config): CheckFinding[] {
   ];
 }
 
-/** Warns of receivers that get nothing from `serve`. */
+/** A stack's config omits its pager, so only the watchdog can tell whether there is one. */
+async function checkSubscriptions({ config, stack }: CheckContext): Promise<CheckFinding[]> {
+  const { network, aws, notify: { emails = [], pager } = {} } = config;
+  const mayHaveSubscribers = stack !== undefined || emails.length > 0 || pager !== undefined;
+  if (aws === undefined || !mayHaveSubscribers) return [];
+
+  const findings: CheckFinding[] = [];
+  const check = async () => {
+    const { requestTopics } = await import('#aws/deployment/watchdog.ts');
+    const address = { stack: stack ?? getStackName(network, { group: 1 }), region: aws.region, network };
+    const topics = await requestTopics(address);
+    findings.push(...findMissedReceivers(topics, emails).map(toSubscriptionFinding));
+
+    const { missed, unchecked } = await checkSecondVaultReceivers(config, topics);
+    findings.push(...missed.map(toSubscriptionFinding));
+    if (findings.length === 0) findings.push(toOkFinding('no subscription of the stack is missing or unconfirmed'));
+    // No change of the setup could end a warning.
+    if (unchecked !== undefined) findings.push(toOkFinding(`not checked: ${unchecked}`));
+  };
+
+  await readOrElse(check, ({ message, remedy }) => {
+    findings.push(
+      toSkippedFinding('SUBSCRIPTIONS_UNCHECKED', `the subscriptions were not checked: ${message}`, remedy),
+    );
+  });
+  return findings;
+}
+
+const toSubscriptionFinding = ({ receiver, text, remedy }: MissedReceiver): CheckFinding =>
+  toFailFinding('SUBSCRIPTION_UNCONFIRMED', `${receiver}: ${text}`, remedy);
+
+/** The receivers to which nothing sends with this config. */
+export function findUnservedReceivers(config: Config): (MissedReceiver & { readonly problem: string })[] {
+  const { emails, smtp, pager } = config.notify ?? {};
+  const unserved = [];
+  if (emails !== undefined && smtp === undefined && isServedHere(config))
+    unserved.push({
+      receiver: 'emails',
+      problem: 'MAIL_SERVER_MISSING',
+      text: '`serve` sends nothing to notify.emails without a mail server',
+      remedy: 'Add `notify.smtp: { host, from }`.',
+    });
+  if (pager !== undefined && config.aws === undefined)
+    unserved.push({
+      receiver: 'pager',
+      problem: 'PAGER_UNUSED',
+      text: 'only a stack on AWS sends to notify.pager',
+      remedy: 'Use `notify.pagerDuty` instead.',
+    });
+  return unserved;
+}
+
+/** Reports receivers that get nothing from `serve`. */
 export function checkReceivers(config: Config): CheckFinding<string>[] {
   const { notify = {} } = config;
-  const { emails, smtp, pager } = notify;
+  const { emails, smtp } = notify;
   const findings = warnOfLoneSwitch(notify);
   if (emails === undefined && smtp !== undefined)
     findings.push(
@@ -72,18 +128,8 @@ export function checkReceivers(config: Config): CheckFinding<string>[] {
         'List the addresses in `notify.emails`.',
       ),
     );
-  if (emails !== undefined && smtp === undefined && isServedHere(config))
-    findings.push(
-      toWarnFinding(
-        'MAIL_SERVER_MISSING',
-        '`serve` sends nothing to notify.emails without a mail server',
-        'Add `notify.smtp: { host, from }`.',
-      ),
-    );
-  if (pager !== undefined && config.aws === undefined)
-    findings.push(
-      toWarnFinding('PAGER_UNUSED', 'only a stack on AWS sends to notify.pager', 'Use `notify.pagerDuty` instead.'),
-    );
+  for (const { problem, text, remedy } of findUnservedReceivers(config))
+    findings.push(toFailFinding(problem, text, remedy));
   return findings;
 }
 

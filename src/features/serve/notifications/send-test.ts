@@ -1,6 +1,7 @@
 import * as z from 'zod';
 import { getStackName } from '#core/aws/deployed-names.ts';
 import { LedgerholdError } from '#core/errors.ts';
+import { findUnservedReceivers } from '../../checks/machine/notifications.ts';
 import { describeConfig } from '../../shared/config.ts';
 import type { Context } from '../../shared/context.ts';
 import { describeError } from '../../shared/errors/describe-error.ts';
@@ -33,14 +34,24 @@ const SENT_BY_SNS = 'SNS sends it, not this machine: run `ledgerhold notify test
 const SKIP_REASONS: Readonly<Record<string, string>> = {
   deadMansSwitch: 'a ping would report that backups work',
   emails: `without notify.smtp, only ${SENT_BY_SNS}`,
-  pager: 'only the alarms of CloudWatch reach it: see docs/aws/watch.md#test-the-route',
+  pager: SENT_BY_SNS,
 };
 
 /** Raises and clears the alarm `TEST` at all receivers at once, or only at one. Queues and stores nothing. */
 export async function sendTestNotifications(ctx: Context, only?: string): Promise<ReceiverTest[]> {
   const isChosen = (key: string) => only === undefined || key === only;
   const receivers = createReceivers(ctx).filter(([key]) => isChosen(key));
+  const unserved = findUnservedReceivers(ctx.config)
+    .filter(({ receiver }) => isChosen(receiver))
+    .map(
+      ({ receiver, text, remedy }): ReceiverTest => ({
+        receiver,
+        status: 'failed',
+        error: new UsageError(text, remedy),
+      }),
+    );
   if (receivers.length === 0) {
+    if (unserved.length > 0) return unserved;
     throw new UsageError(
       `${describeConfig(ctx)} has no ${only === undefined ? 'receiver that this machine sends to' : `notify.${only}`}`,
       ctx.config.aws === undefined
@@ -52,10 +63,10 @@ export async function sendTestNotifications(ctx: Context, only?: string): Promis
   const tested = await Promise.all(receivers.map(([key, receiver]) => testReceiver(ctx, key, receiver)));
   const skipped = Object.keys(ctx.config.notify ?? {}).flatMap((receiver): ReceiverTest[] => {
     const reason = SKIP_REASONS[receiver];
-    const isTested = receivers.some(([key]) => key === receiver);
+    const isTested = [...tested, ...unserved].some((each) => each.receiver === receiver);
     return reason === undefined || isTested || !isChosen(receiver) ? [] : [{ receiver, status: 'skipped', reason }];
   });
-  return [...tested, ...skipped];
+  return [...tested, ...unserved, ...skipped];
 }
 
 async function testReceiver(ctx: Context, key: string, receiver: Receiver): Promise<ReceiverTest> {

@@ -132,7 +132,11 @@ describe('lifecycle rules', () => {
     const vault = `arn:aws:kms:eu-central-1:${OURS}:key/00000000-0000-4000-8000-000000000001`;
     const aws = { account: OURS, region: 'eu-central-1', retained: { bucket: 'backups', keys: { vault } } };
     const config = parseConfig('ledgerhold.yaml', configOf('', `aws: ${JSON.stringify(aws)}`));
-    return DEPLOY_CHECKS.find(({ id }) => id === 'lifecycle')?.run({ config, setNodes: [] });
+    return DEPLOY_CHECKS.find(({ id }) => id === 'lifecycle')?.run({
+      config,
+      clock: { now: () => new Date(0) },
+      setNodes: [],
+    });
   }
   const listProblems = async (more = '') =>
     (await found(configOf('prefix: acme', more))).filter(({ level }) => level !== 'ok');

@@ -157,7 +157,7 @@ test('`serve` pages once for an unusable signing key, and again at a new address
   );
 });
 
-test('`notify test` names an address that the server refuses, and `doctor` warns of emails without a server', async () => {
+test('`notify test` names an address that the server refuses, and it and `doctor` fail for emails without a server', async () => {
   await using temp = await createTempFolder();
   await using server = await startMailServer();
   const run = await createSite(temp.path);
@@ -171,5 +171,16 @@ test('`notify test` names an address that the server refuses, and `doctor` warns
       { receiver: 'emails', status: 'failed', error: { message: expect.stringMatching(/gone@example.com$/) } },
     ],
   });
-  expect((await run({ emails }, 'doctor', '--json')).stdout).toContain('sends nothing to notify.emails');
+
+  const unusable = { emails, pager: 'https://pager.invalid/hook', command: ['true'] };
+  expect((await run(unusable, 'notify', 'test', '--json')).json()).toMatchObject({
+    code: 'NOT_SENT',
+    receivers: [
+      { receiver: 'command', status: 'sent' },
+      { receiver: 'emails', status: 'failed', error: { remedy: expect.stringContaining('notify.smtp') } },
+      { receiver: 'pager', status: 'failed' },
+    ],
+  });
+  const { stdout } = await run(unusable, 'doctor');
+  expect(stdout).toMatch(/^ *fail.*sends nothing to notify.emails/im);
 });
