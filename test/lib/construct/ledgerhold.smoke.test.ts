@@ -652,8 +652,8 @@ describe('deployed again, with its database, VPC and on-call role in another sta
   });
 
   test('synthesis names the endpoints that isolated subnets lack, and a prop that does nothing', () => {
-    for (const text of ['no VPC endpoint for kms, secretsmanager, rds:', '`encryptionKey` does nothing'])
-      Annotations.fromStack(stack).hasWarning('*', Match.stringLikeRegexp(text));
+    Annotations.fromStack(stack).hasError('*', Match.stringLikeRegexp('no VPC endpoint for kms, secretsmanager, rds:'));
+    Annotations.fromStack(stack).hasWarning('*', Match.stringLikeRegexp('`encryptionKey` does nothing'));
   });
 });
 
