@@ -16,6 +16,8 @@ import { VaultUnavailable } from '#core/vault.ts';
 
 /** How many sets to keep of each node: `retention` and `timeZone` of the config. Default: all. */
 export const RetainPolicy = z.strictObject({
+  /** The nodes that the config schedules. Any other is pruned only if a record shows that this stack has retired it. */
+  scheduled: z.array(z.string()).optional(),
   keep: RetentionPolicy.extend({
     /** Only for nodes with snapshots in RDS, because these have a quota. Other nodes keep all sets. */
     onlyWithSnapshots: z.literal(true).optional(),
@@ -34,6 +36,7 @@ export const RetainPolicy = z.strictObject({
 export type RetainPolicy = z.infer<typeof RetainPolicy>;
 
 export const selectRetainPolicy = ({ nodes }: Config): Partial<RetainPolicy> => ({
+  scheduled: nodes.filter(({ enabled }) => enabled).map(({ name }) => name),
   own: groupOwnRetentions(nodes),
   pruningWindows: getDeployedPruningWindows(nodes),
   longestSetAgeHours: findLongestSetAgeHours(nodes),

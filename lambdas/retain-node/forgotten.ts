@@ -9,11 +9,12 @@ import { FORGET_WAIT_DAYS, readForgetRequests } from '#vault/sets/forget-request
  * request for a node that is still backed up.
  */
 export async function findForgotten(
-  { node, sets }: RetentionPlan,
+  plan: RetentionPlan,
   vault: Vault,
   trust: Trust,
   now: Date,
 ): Promise<ReadonlySet<number> | undefined> {
+  const { node, sets } = plan;
   const isRecent = sets.some(
     ({ set }) => now.getTime() - Date.parse(set.row.manifest.sealedAt) < FORGET_WAIT_DAYS * DAY_MS,
   );
@@ -21,5 +22,9 @@ export async function findForgotten(
 
   const due = (await readForgetRequests(vault, node, trust)).filter(({ dueAt }) => dueAt <= now);
   const forgotten = new Set<number>(due.flatMap(({ seqs }) => seqs));
-  return sets.some(({ set }) => forgotten.has(set.seq)) ? forgotten : undefined;
+  return sets.some(({ set }) => forgotten.has(set.seq)) || hasRemains(plan, forgotten) ? forgotten : undefined;
 }
+
+/** Whether the removal of one of these backups was interrupted. No other pass finishes it for another scheduler's node. */
+export const hasRemains = ({ unfinished }: RetentionPlan, forgotten: ReadonlySet<number>): boolean =>
+  unfinished.some(({ stored }) => forgotten.has(stored.manifest.value.seq));

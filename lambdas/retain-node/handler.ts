@@ -21,6 +21,7 @@ export const handler = serve(retainNode, run, (env, _, policy) => {
   return {
     ...ports,
     network: env.NETWORK,
+    stack: { account: env.VAULT_ACCOUNT, region: process.env['AWS_REGION'] ?? '' },
     janitor: createS3Janitor(buildVaultOptions(env)),
     signer: createLambdaSigner(env.SIGNING_KEY),
     snapshots: createSnapshotJanitor(rds, env.NETWORK, ports.vault),

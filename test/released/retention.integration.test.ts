@@ -89,7 +89,11 @@ async function play({
   const snapshots = { list: async () => [], remove: async () => 'removed' as const };
   const ports = { vault, janitor: vault, network: NETWORK, signer: keys.signer, clock, snapshots };
   const policy = { keep, timeZone, pruningWindows };
-  const retain = () => retainNode({ node: NodeName.parse('bank') }, { ...ports, policy, lookupProtocol: getProtocol });
+  const retain = () =>
+    retainNode(
+      { node: NodeName.parse('bank') },
+      { ...ports, policy: { ...policy, scheduled: ['bank'] }, lookupProtocol: getProtocol },
+    );
   let end = 10;
   const read: number[] = [];
   for (const { hours, advance, isPinned, isRead, importedDays, isPruned } of backups) {

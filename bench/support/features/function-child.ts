@@ -75,7 +75,10 @@ const FUNCTIONS = {
   },
   'retain-node'() {
     const snapshots = { list: async () => [], remove: refuse };
-    return retainNode({ node }, { ...ports, janitor: createS3Janitor(bucket), snapshots, policy: { keep, timeZone } });
+    return retainNode(
+      { node },
+      { ...ports, janitor: createS3Janitor(bucket), snapshots, policy: { scheduled: [node], keep, timeZone } },
+    );
   },
   'read-back': () => readBack({}, { ...ports, second: undefined, bytesPerDay: 1e9 }),
   'write-report': () =>

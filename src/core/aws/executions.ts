@@ -68,6 +68,10 @@ export const buildExecutionArn = (deployment: AwsEnvironment, machine: string, n
 export const isExecutionArn = (leaseHolder: string): boolean =>
   /^arn:[\w-]+:states:[\w-]+:\d{12}:execution:/.test(leaseHolder);
 
+/** Whether a lease is held by an execution in this account and Region. */
+export const isExecutionIn = ({ account, region }: AwsEnvironment, leaseHolder: string): boolean =>
+  leaseHolder.startsWith(`arn:${getRegionPartition(region)}:states:${region}:${account}:execution:`);
+
 /**
  * At most 80 characters, without a colon. A name cannot be used again for 90 days, but a slot may run again after a
  * failure. So the name has the start time in milliseconds.

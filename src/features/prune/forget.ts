@@ -27,7 +27,14 @@ import { type PruneContext, withReserve } from './context.ts';
 import { findDamage } from './find-damage.ts';
 import { giveUpDamagedCopies } from './give-up-copies.ts';
 import { summarizePlan } from './preview.ts';
-import { catchNodeError, createElsewhereError, openPruneContext, type PrunedNode, type PruneResult } from './prune.ts';
+import {
+  catchNodeError,
+  createElsewhereError,
+  createRecentBackupError,
+  openPruneContext,
+  type PrunedNode,
+  type PruneResult,
+} from './prune.ts';
 import { type PreparedRetention, prepareNodeRetention, prepareRetention } from './retention.ts';
 import { mayDeleteCopies } from './second-vault.ts';
 
@@ -91,10 +98,7 @@ async function resolveTarget(ctx: PruneContext, node: string, names: readonly st
 
   // On AWS, the node's next backup voids the request.
   if (!isRetainedOnAws(ctx.config, node) && (await hasScheduleElsewhere(ctx, vault, log)))
-    throw new UsageError(
-      `${node} has a recent backup from another machine or config, whose schedule may still be on`,
-      'Retire it there, and run this command with that config and state folder: see docs/retire-node.md. Or wait until the backup is older than three days and the node’s loss limit.',
-    );
+    throw createRecentBackupError(node);
 
   const seqs = await Array.fromAsync(names, async (name) =>
     name === node

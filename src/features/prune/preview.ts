@@ -67,7 +67,7 @@ const explainNotShown = (notShown: string): SecondVaultPreview => ({ notShown, e
 /** Undefined without a second vault. One that cannot be read does not fail the preview of the first. */
 export async function previewSecondVault(
   ctx: PruneContext,
-  first: RetentionPlan,
+  first: Pick<RetentionPlan, 'node' | 'sets'>,
 ): Promise<SecondVaultPreview | undefined> {
   const { config, vault: firstVault, signal } = ctx;
   const { node } = first;

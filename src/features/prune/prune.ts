@@ -22,6 +22,12 @@ import type { Context } from '../shared/context.ts';
 import { describeError } from '../shared/errors/describe-error.ts';
 import { ErrorJson } from '../shared/errors/error-json.ts';
 import { tryRecordResults } from '../shared/evidence/evidence.ts';
+import {
+  isBackedUpElsewhere,
+  listUnscheduledNodes,
+  readNodeOwner,
+  recordRetirement,
+} from '../shared/inventory/node-owner.ts';
 import { createStandingReader, isInConfig, isRetainedOnAws } from '../shared/inventory/retired-nodes.ts';
 import type { Json } from '../shared/json.ts';
 import { logProgress, logWarning } from '../shared/log.ts';
@@ -44,9 +50,10 @@ import {
   summarizePlan,
 } from './preview.ts';
 import { prepareNodeRetention, sweepUnfinishedFiles } from './retention.ts';
+import { previewRetiredNode } from './retired-preview.ts';
 
 export interface PruneRequest {
-  /** Default: all enabled nodes. May name one that has left the config. */
+  /** Default: all enabled nodes, and in a dry run the retired ones that a pass touches. May name one outside the config. */
   readonly node?: string | undefined;
   readonly dryRun?: boolean | undefined;
   /** Also expires damaged backups that are older than a whole one. */
@@ -100,7 +107,12 @@ export async function pruneBackups(base: Context, request: PruneRequest): Promis
   const nodes = await Array.fromAsync(selected, (each) =>
     catchNodeError(ctx, each.name, pruneNode(ctx, each, request)),
   );
-  return { dryRun, nodes };
+  if (!dryRun || request.node !== undefined) return { dryRun, nodes };
+
+  const retired = await Array.fromAsync(await listUnscheduledNodes(ctx.config, ctx.vault), (node) =>
+    catchNodeError(ctx, node, previewRetiredNode(ctx, node)),
+  );
+  return { dryRun, nodes: [...nodes, ...retired.filter((each) => each !== undefined)] };
 }
 
 export async function openPruneContext(base: Context): Promise<PruneContext> {
@@ -117,7 +129,11 @@ export async function openPruneContext(base: Context): Promise<PruneContext> {
 }
 
 /** Makes a node's failure its result, so that the other nodes continue. */
-export const catchNodeError = (ctx: PruneContext, node: string, pruning: Promise<PrunedNode>): Promise<PrunedNode> =>
+export const catchNodeError = <Result>(
+  ctx: PruneContext,
+  node: string,
+  pruning: Promise<Result>,
+): Promise<Result | PrunedNode> =>
   pruning.catch((error: unknown) => {
     ctx.signal.throwIfAborted();
     if (!(error instanceof LedgerholdError)) throw error;
@@ -128,6 +144,12 @@ export const createElsewhereError = (node: string): LedgerholdError =>
   new UsageError(
     `${node} is backed up with another config or signing key, so this config does not decide about its backups`,
     'Run this on the machine that backs it up. If it is retired, add it to this config with `enabled: false`.',
+  );
+
+export const createRecentBackupError = (node: string): LedgerholdError =>
+  new UsageError(
+    `${node} has a recent backup from another machine or config, whose schedule may still be on`,
+    'Retire it there, and run this command with that config and state folder: see docs/retire-node.md. Or wait until the backup is older than three days and the node’s loss limit.',
   );
 
 /** Leaves records, because retention on AWS and in the second vault must learn of it too. Resolves to the backups' nodes. */
@@ -193,6 +215,7 @@ async function selectNodes(ctx: PruneContext, name: string | undefined): Promise
 async function pruneNode(ctx: PruneContext, { name, kind }: NodeLog, request: PruneRequest): Promise<PrunedNode> {
   const { dryRun = false } = request;
   const isEnabled = selectNamedOrEnabledNodes(ctx.config, undefined).some((node) => node.name === name);
+  if (!isEnabled && kind === 'sets') await settleOwner(ctx, name, dryRun);
   // No manifest will say that this node's schedule has ended.
   if (!isEnabled && !dryRun) await tryRecordSchedules(ctx, [name], { ...ctx, warn: (line) => logWarning(ctx, line) });
   if (kind === 'chain') {
@@ -207,6 +230,19 @@ async function pruneNode(ctx: PruneContext, { name, kind }: NodeLog, request: Pr
   // This comes last, because a copy can be given up only once its backup has left the first vault.
   const ofCopies = request.damaged === true ? await giveUpDamagedCopies(ctx, name, dryRun) : [];
   return ofCopies.length === 0 ? pruned : { ...pruned, notes: [...(pruned.notes ?? []), ...ofCopies] };
+}
+
+/** A person who prunes a node that nobody backs up any more makes it this config's, so that scheduled passes continue. */
+async function settleOwner(ctx: PruneContext, node: string, dryRun: boolean): Promise<void> {
+  const { config, vault } = ctx;
+  const isOnAws = isRetainedOnAws(config, node);
+  const owner = await readNodeOwner(ctx, vault, node);
+  if (owner === 'config' || owner === (isOnAws ? 'stack' : 'machine')) return;
+
+  if (owner === undefined && (await isBackedUpElsewhere(ctx, vault, node))) {
+    // The stack could carry this out only by taking the node from its scheduler.
+    if (isOnAws) throw createRecentBackupError(node);
+  } else if (!dryRun) await recordRetirement(ctx, vault, node);
 }
 
 /** Only the stack's own role can delete on AWS. There a signed record gives up a backup, and that role removes it. */

@@ -1,5 +1,7 @@
 /** What the config says about retention in a second vault that this machine copies to. */
 
+import { isBackedUpOnAws } from '#config/aws/capture-sources.ts';
+import { isSecondVaultCopiedOnAws } from '#config/from-aws.ts';
 import type { Config, VaultLocation } from '#config/schema.ts';
 import { runBestEffort } from '#core/errors.ts';
 import type { RetentionPolicy } from '#core/sets/retention-policy.ts';
@@ -10,6 +12,8 @@ import { resolveTrustedKeys } from '#vault/logs/trust.ts';
 import { NO_CHANGES, openSettingsLogs, recordSettings } from '#vault/policy/settings.ts';
 import { findRetentionPolicy } from '../backup/snapshot-budget.ts';
 import { openSigner } from '../shared/config.ts';
+import { listNodeLogs } from '../shared/inventory/known-backups.ts';
+import { readNodeOwner } from '../shared/inventory/node-owner.ts';
 import { readConfigPublicKeys } from '../shared/signing-keys.ts';
 import type { PruneContext } from './context.ts';
 
@@ -21,6 +25,16 @@ export const mayDeleteCopies = (config: Config, { folder }: VaultLocation): bool
 export function findSecondVaultPolicy(config: Config, { folder }: VaultLocation, node: string): RetentionPolicy {
   return config.secondVault?.retention ?? (folder === undefined ? {} : findRetentionPolicy(config, node));
 }
+
+/** The config's nodes, except those whose copies the second account prunes. */
+export function listNodesCopiedHere(config: Config): string[] {
+  const nodes = config.nodes.filter((node) => !(isSecondVaultCopiedOnAws(config) && isBackedUpOnAws(config, node)));
+  return listNodeLogs(nodes).flatMap(({ name, kind }) => (kind === 'sets' ? name : []));
+}
+
+/** Whether this machine applies its policy to a node's copies. One with `enabled: false` may have moved elsewhere. */
+export const ownsCopies = async (ctx: PruneContext, node: string): Promise<boolean> =>
+  listNodesCopiedHere(ctx.config).includes(node) && (await readNodeOwner(ctx, ctx.vault, node)) !== undefined;
 
 /** A later policy, or a promotion, must find that this vault has kept everything. Nothing is deleted, so nothing fails. */
 export async function recordSecondVaultWithoutPolicy(ctx: PruneContext, second: Vault, node: string): Promise<void> {

@@ -69,3 +69,9 @@ function isHeld(key: string, held: HeldAttempts): boolean {
 /** The reason `unfinished-write`. No reader can see what this removes. Resolves to the number of leftovers. */
 export const removeUnfinishedWrites = (janitor: VaultJanitor, now: Date): Promise<number> =>
   janitor.sweepUnfinished(new Date(now.getTime() - SWEEP_GRACE_HOURS * 3_600_000));
+
+/** For a pass that leaves the sweep, which covers the whole vault, to the passes of other nodes. */
+export const withoutSweep = (janitor: VaultJanitor): VaultJanitor => ({
+  remove: (key) => janitor.remove(key),
+  sweepUnfinished: async () => 0,
+});

@@ -311,7 +311,7 @@ describe('the last intermediate copy of an instance', () => {
           clock: site,
           snapshots: createSnapshotJanitor(site.here.client(), 'toy-net'),
           intermediates: createIntermediateJanitor(site.here.client(), 'toy-net'),
-          policy: { keep, timeZone: 'UTC' },
+          policy: { scheduled: ['toy-1'], keep, timeZone: 'UTC' },
           lookupProtocol: () => toyProtocol,
         },
       );

@@ -453,7 +453,12 @@ test('after failover to the off-site vault, retention keeps backups whose snapsh
       signer: generateKeys().signer,
       clock: fixture,
       snapshots: createSnapshotJanitor(fixture.there.client(), 'toy-net'),
-      policy: { keep: { keepLast: 1 }, timeZone: 'UTC', earlierKeys: [await keys.signer.fingerprint()] },
+      policy: {
+        scheduled: ['toy-1'],
+        keep: { keepLast: 1 },
+        timeZone: 'UTC',
+        earlierKeys: [await keys.signer.fingerprint()],
+      },
       lookupProtocol: () => toyProtocol,
     },
   );
@@ -473,7 +478,7 @@ test('a first policy keeps the earlier snapshots for a week, but not each new on
         signer: keys.signer,
         clock: fixture,
         snapshots: createSnapshotJanitor(fixture.here.client(), 'toy-net'),
-        policy: { keep, timeZone: 'UTC' },
+        policy: { scheduled: ['toy-1'], keep, timeZone: 'UTC' },
         lookupProtocol: () => toyProtocol,
       },
     );

@@ -10,6 +10,7 @@ import { generateKeys, runToyBackup, toyProtocol } from '../../support/sets/toy-
 
 const keys = generateKeys();
 const node = NodeName.parse('toy-1');
+const scheduled = [node];
 const day = (n: number) => new Date(Date.UTC(2026, 10, n));
 
 async function fixture(...days: number[]) {
@@ -28,7 +29,7 @@ async function fixture(...days: number[]) {
   const retain = async (keepLast: number, daily?: number) =>
     parseStepOutput(
       retainNode,
-      await run({ node }, { ...ports, policy: { keep: { keepLast, daily }, timeZone: 'UTC' } }),
+      await run({ node }, { ...ports, policy: { scheduled, keep: { keepLast, daily }, timeZone: 'UTC' } }),
     );
   return { vault, left, retain, ports };
 }
@@ -52,7 +53,7 @@ test('retention keeps an extra backup if the gap would exceed the age at which b
   const short = { ...toyProtocol, restore: { ...toyProtocol.restore, maxAgeDays: 10 } };
   // The policy keeps the last backup of each week, and these are 13 days apart.
   const { ports } = await fixture(2, 9, 14, 15);
-  const policy = { keep: { weekly: 9 }, timeZone: 'UTC' };
+  const policy = { scheduled, keep: { weekly: 9 }, timeZone: 'UTC' };
   const expire = async (protocol: typeof toyProtocol) =>
     (await run({ node }, { ...ports, lookupProtocol: () => protocol, policy })).expired;
   expect(await expire(short)).toEqual(['toy-1/3']);
@@ -67,7 +68,7 @@ test('retention deletes backups signed with an old key only if that key is liste
     const keysThen = n === 3 ? now : before;
     await runToyBackup({ vault, keys: keysThen, now: () => day(n) }, `slot-${n}`, { reason: 'manual' });
   }
-  const policy = { keep: { keepLast: 1 }, timeZone: 'UTC' };
+  const policy = { scheduled, keep: { keepLast: 1 }, timeZone: 'UTC' };
   const expired = async (more: object) =>
     (await run({ node }, { ...ports, signer: now.signer, policy: { ...policy, ...more } })).expired;
   expect(await expired({})).toEqual([]);
@@ -77,7 +78,7 @@ test('retention deletes backups signed with an old key only if that key is liste
 test('the retention Lambda applies a node’s own policy instead of the network’s', async () => {
   const { ports } = await fixture(1, 2, 3);
   const own = [{ nodes: ['other', 'toy-1'], keep: { within: 86_400 } }];
-  const policy = { keep: { keepLast: 1, onlyWithSnapshots: true as const }, own, timeZone: 'UTC' };
+  const policy = { scheduled, keep: { keepLast: 1, onlyWithSnapshots: true as const }, own, timeZone: 'UTC' };
   expect(await run({ node }, { ...ports, policy })).toMatchObject({ expired: ['toy-1/1'] });
 });
 

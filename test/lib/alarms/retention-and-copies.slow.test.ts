@@ -87,7 +87,7 @@ describe('RETENTION_FAILED', () => {
       clock,
       lookupProtocol: () => toyProtocol,
       snapshots: { list: async () => [], remove: async () => 'removed' as const },
-      policy: { keep: { keepLast: 2 }, timeZone: 'UTC' },
+      policy: { scheduled: ['toy-1'], keep: { keepLast: 2 }, timeZone: 'UTC' },
     };
     const steps = {
       listNodes: deployed(listNodes, runListNodes, { vault }),

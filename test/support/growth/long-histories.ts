@@ -76,7 +76,7 @@ export const runRetention = (
       signer: keys.signer,
       clock: { now: () => now },
       snapshots: { list: async () => [], remove: async () => 'gone' },
-      policy: { keep: typeof keep === 'number' ? { keepLast: keep } : keep, timeZone: 'UTC' },
+      policy: { scheduled: [node], keep: typeof keep === 'number' ? { keepLast: keep } : keep, timeZone: 'UTC' },
       lookupProtocol: getProtocol,
     },
   );

@@ -66,7 +66,7 @@ export async function startCopyStack({ isCluster = false } = {}) {
       clock: { now },
       snapshots: createSnapshotJanitor(client, 'acme', vault),
       copyJanitor: createCopyJanitor(client, new SecretsManagerClient({ endpoint: secretsServer.origin })),
-      policy: { keep: {}, timeZone: 'UTC' },
+      policy: { scheduled: ['bank'], keep: {}, timeZone: 'UTC' },
       lookupProtocol: getProtocol,
     });
   const lambda = await serve(async (request, response) => {

@@ -7,6 +7,8 @@ import { createCaptureDispatcher } from '#aws/sets/deployed-captures.ts';
 import { getCaptureSources } from '#config/aws/capture-sources.ts';
 import { parseConfig } from '#config/parse.ts';
 import { getBackupNodes } from '#config/sets/backup-nodes.ts';
+import { getBackupMachineName } from '#core/aws/deployed-names.ts';
+import { buildExecutionArn } from '#core/aws/executions.ts';
 import type { ProbeResult } from '#core/sets/probed.ts';
 import { createCaptureTrackers } from '#lambdas/shared/capture-trackers.ts';
 import { createCaptureSourceByKind } from '#lambdas/start-capture/sources.ts';
@@ -117,7 +119,7 @@ export async function deployToFakeRds(nodes: string) {
           createCaptureSourceByKind(getCaptureSources(deployed)[name]?.[component], deps),
       });
       Object.assign(steps.ports, { inspect: async () => probed });
-      await steps.claim();
+      await steps.claim(buildExecutionArn(rds.state, getBackupMachineName(network), run.slot));
       await steps.capture();
       return steps.seal();
     },

@@ -137,7 +137,7 @@ export function createAccounts() {
     },
     retain: (policy: RetainPolicy, vault = first) => {
       const own = { vault, janitor: vault, signer: keys.signer, snapshots: none, lookupProtocol: getProtocol };
-      return retainNode({ node: NodeName.parse(NODE) }, { ...ports, ...own, policy });
+      return retainNode({ node: NodeName.parse(NODE) }, { ...ports, ...own, policy: { scheduled: [NODE], ...policy } });
     },
     prune: (policy: CopyRetention) =>
       pruneCopies(

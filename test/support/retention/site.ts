@@ -31,9 +31,13 @@ export interface SiteConfig {
   readonly more?: string | undefined;
   /** Default: `bank`. */
   readonly name?: string | undefined;
+  /** By name: whether the node is enabled. Replaces `name` and `node`. */
+  readonly nodes?: Readonly<Record<string, boolean>> | undefined;
 }
 
 export interface BackupOptions {
+  /** Of the run's lease. */
+  readonly holder?: string | undefined;
   readonly name?: string | undefined;
   /** Each backup adds ten offsets. The node has pruned all but those of this many backups. Default: nothing. */
   readonly depth?: number | undefined;
@@ -74,20 +78,26 @@ export async function backUpParticipant(
     }),
   });
 
-  await steps.claim();
+  await steps.claim(options.holder);
   await steps.capture();
   await steps.seal();
   return `sets/${name}/runs/${run.slot}/1/participant.bin`;
 }
 
-function formatConfig({ folder = 'vault', retention, second, timeZone, node, more, name = NODE }: SiteConfig): string {
+function formatConfig(config: SiteConfig): string {
+  const { folder = 'vault', retention, second, timeZone, more } = config;
   const components = 'components: { participant: { postgres: { url: "postgres://u@127.0.0.1:1/p" } } }';
+  const formatNode = (name: string, keys = '') =>
+    `{ name: ${name}, protocol: canton, every: 4 hours, ${components}, ${keys} }`;
+  const nodes = config.nodes
+    ? Object.entries(config.nodes).map(([name, enabled]) => formatNode(name, `enabled: ${enabled}`))
+    : [formatNode(config.name ?? NODE, config.node)];
   const ofSecond = second?.retention === undefined ? '' : `, retention: { ${second.retention} }`;
 
   return [
     'network: toy-net\nencryption: none\nsigning: { keyFile: ./signing-key.pem }',
     `vault: { folder: ./${folder} }`,
-    `nodes: [{ name: ${name}, protocol: canton, every: 4 hours, ${components}, ${node ?? ''} }]`,
+    `nodes: [${nodes.join(', ')}]`,
     retention && `retention: { ${retention} }`,
     second && `secondVault: { folder: ./${second.folder}${ofSecond} }`,
     timeZone && `timeZone: ${timeZone}`,

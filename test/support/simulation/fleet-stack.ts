@@ -139,7 +139,7 @@ export async function deployFleet(config: Config, { clock, rds, journal, onStep 
   const policy = { keep: getSnapshotRetention(config) ?? {}, timeZone };
   const retentionPorts = {
     ...ports,
-    policy,
+    policy: { ...policy, scheduled: nodes.map(({ run }) => run.node) },
     janitor: vault,
     snapshots: createSnapshotJanitor(rds.client, network, vault),
   };

@@ -39,7 +39,12 @@ function createDeployment(startMs = START) {
       vault.modifiedAt.setTime(vault.modifiedAt.getTime() + storeDays * DAY_MS);
     },
     async retain(keep: RetentionPolicy) {
-      const more = { snapshots, gauges, policy: { keep, timeZone: 'UTC' }, lookupProtocol: getProtocol };
+      const more = {
+        snapshots,
+        gauges,
+        policy: { scheduled: ['bank'], keep, timeZone: 'UTC' },
+        lookupProtocol: getProtocol,
+      };
       return (await retainNode({ node: NodeName.parse('bank') }, { ...ports, ...more })).expired;
     },
     async readBack(bytesPerPass: number) {

@@ -321,7 +321,13 @@ describe('the retention Lambda', () => {
     const policy = { keep: { keepLast: 1, onlyWithSnapshots: true }, timeZone: 'UTC', second } as const;
     return retainNode(
       { node: NodeName.parse('toy-1') },
-      { ...ports, snapshots, network: 'toy-net', policy, lookupProtocol: () => toyProtocol },
+      {
+        ...ports,
+        snapshots,
+        network: 'toy-net',
+        policy: { ...policy, scheduled: ['toy-1'] },
+        lookupProtocol: () => toyProtocol,
+      },
     );
   };
 

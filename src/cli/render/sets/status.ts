@@ -68,10 +68,21 @@ export function formatNetworkSections(result: NetworkStatus, isVerbose: boolean,
     ...result.unreadableMembers.map((member) => formatUnreadableMember(member, render)),
     upToDate === 0 ? [] : [`${formatCount(upToDate, 'member has', 'members have')} an up-to-date copy.`],
     assessment.retired === undefined ? [] : [`Retired: ${assessment.retired.join(', ')}.`],
+    formatOtherNodes(result.otherNodes),
     copyRows.length === 0 ? [] : ['Nodes that are not in the config:', ...formatRowsThatHaveText(copyRows)],
     result.isOnOneMachine === true ? [ON_ONE_MACHINE] : [],
     formatAudits(assessment, now, isVerbose),
   ];
+}
+
+function formatOtherNodes(others: NetworkStatus['otherNodes']): string[] {
+  if (others?.unasked !== undefined) return [`The vault’s other nodes were not checked: ${others.unasked}`];
+
+  return (others?.answer ?? []).map(({ node, isBackedUpElsewhere, settle }) =>
+    isBackedUpElsewhere
+      ? `${node}: another scheduler has backed it up lately, so this config does not prune it. To move it here, stop that schedule and enable the node in this config.`
+      : `${node}: no record shows that this config has retired it, so it keeps all its backups. To apply this config’s policy, run \`${settle}\`, first with --dry-run.`,
+  );
 }
 
 /** Sentences that continue the verdict. */

@@ -5,6 +5,7 @@ import { formatCount } from '#core/text/format-count.ts';
 import { ColdObject, type Vault } from '#core/vault.ts';
 import { withHangingDiskGuard } from '#local/disk/hanging-disk.ts';
 import { isVaultDiskFullError, withReserveReleaseOnDiskFull } from '#local/disk/reserve.ts';
+import { filterConcurrent } from '#vault/access/concurrency.ts';
 import {
   CopyDamaged,
   CopyRefused,
@@ -14,7 +15,7 @@ import {
 import { listVaultSubfolderNames } from '#vault/logs/manifests.ts';
 import { VaultOutdated } from '#vault/members/compare-logs.ts';
 import { expireBackupsInSecondVault, type SecondVaultScope } from '../../prune/retention.ts';
-import { mayDeleteCopies } from '../../prune/second-vault.ts';
+import { listNodesCopiedHere, mayDeleteCopies, ownsCopies } from '../../prune/second-vault.ts';
 import { findOpenFill } from '../../restore/records/fills.ts';
 import { withBackgroundRateLimit } from '../../shared/transfer/background-rate.ts';
 import { createCopyProgress } from '../../shared/transfer/copy-progress.ts';
@@ -133,7 +134,8 @@ async function freeSpace(sync: Sync): Promise<boolean> {
 /** Resolves to true if anything was removed. */
 async function expire({ ctx, second, location, lines, failures }: Sync, scope: SecondVaultScope): Promise<boolean> {
   const onNodeFailure: NodeFailureHandler = (node, error) => void failures.set(node, failures.get(node) ?? error);
-  const done = await expireBackupsInSecondVault(ctx, second, location, ctx.signal, { ...scope, onNodeFailure });
+  const nodes = await filterConcurrent(scope.nodes ?? listNodesCopiedHere(ctx.config), (node) => ownsCopies(ctx, node));
+  const done = await expireBackupsInSecondVault(ctx, second, location, ctx.signal, { ...scope, nodes, onNodeFailure });
 
   lines.push(...done);
   return done.length > 0;

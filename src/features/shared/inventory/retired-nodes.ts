@@ -4,6 +4,7 @@ import { isChainNode } from '#config/order.ts';
 import type { Config } from '#config/schema.ts';
 import { ignoreError, ignoreViolation, readOrElse } from '#core/errors.ts';
 import { listData } from '#core/kinds/kinds.ts';
+import type { Manifest } from '#core/sets/manifest.ts';
 import { getAgeSeconds } from '#core/time/age.ts';
 import type { RecordedSchedule } from '#core/time/recorded-schedule.ts';
 import { ColdObject, type Vault } from '#core/vault.ts';
@@ -45,10 +46,14 @@ const resolveTrust = async (ctx: Context, vault: Vault): Promise<Trust> =>
 export const isInConfig = (config: Config, name: string): boolean =>
   listNodeLogs(config.nodes).some((node) => node.name === name);
 
+/** A chain always counts, because the vault can enable it. */
+export const listScheduledLogs = (config: Config): NodeLog[] =>
+  listNodeLogs(config.nodes.filter((node) => node.enabled || isChainNode(node)));
+
 /** Creates the function that tells a node's standing. It reads nothing for a node of the config. */
 export function createStandingReader(ctx: Context, vault: Vault): (node: NodeLog) => Promise<NodeStanding> {
   const { config } = ctx;
-  const scheduled = listNodeLogs(config.nodes.filter((node) => node.enabled || isChainNode(node)));
+  const scheduled = listScheduledLogs(config);
   const readTrust = memoizeFirstCall(() => resolveTrust(ctx, vault));
   const readConfigs = memoizeFirstCall(async () => readStoredConfigs(vault, await readTrust()));
 
@@ -85,14 +90,19 @@ export async function hasScheduleElsewhere(ctx: Context, vault: Vault, node: Nod
   const [takenHere] = await readKnownBackups(ctx, vault, [node]);
   if (head === undefined || takenHere?.sha256 === head.sha256) return false;
 
+  return hasRunningSchedule(ctx, vault, head.value);
+}
+
+/** Whether a node's newest backup is recent, and its schedule was on then, or is now. */
+export async function hasRunningSchedule(ctx: Context, vault: Vault, newest: Manifest): Promise<boolean> {
   const now = ctx.clock.now();
   const reader = { vault, network: ctx.config.network, trust: await resolveTrust(ctx, vault) };
-  const { schedule } = (await readRecordedSchedule(reader, node.name, now)) ?? {};
+  const { schedule } = (await readRecordedSchedule(reader, newest.node, now)) ?? {};
 
   // A standby that disables the node records its schedule as off, so that record alone proves nothing.
   const isRunning = (each: RecordedSchedule | undefined): boolean =>
-    each?.enabled === true && !isSilent(head.value.sealedAt, each, now);
-  return isRunning(head.value.schedule) || isRunning(schedule);
+    each?.enabled === true && !isSilent(newest.sealedAt, each, now);
+  return isRunning(newest.schedule) || isRunning(schedule);
 }
 
 /** A stored config that shares a node with this one is its earlier version, unless both have been in use at once. */
@@ -127,7 +137,7 @@ export async function listRetiredNodes(ctx: Context, vault: Vault, sources: Node
   });
 }
 
-/** Whether the deployed stack applies a node's retention. It does so for every node that has left its config. */
+/** Whether `prune` leaves a node's deletions to the deployed stack. It does so for every node outside the config. */
 export function isRetainedOnAws(config: Config, name: string): boolean {
   if (!isInConfig(config, name)) return config.aws !== undefined;
   return config.nodes.some((node) => node.name === name && runsOnAws(config, node));

@@ -20,6 +20,7 @@ import { IdentitiesJson, toIdentitiesField, VerdictStatus } from '../sets/json.t
 import type { ChainStatus } from './chain-status.ts';
 import { type OpenCopies, OpenCopyJson } from './copies.ts';
 import type { NodeStatus } from './node-status.ts';
+import { OtherNodeJson, type OtherNodes } from './other-nodes.ts';
 import type { NetworkStatus } from './status.ts';
 
 const commonFields = {
@@ -101,6 +102,8 @@ export const StatusJson = z.object({
   chains: z.array(ChainStatusJson),
   /** On AWS: the copies of nodes that the config lacks. Null if the records could not be read. */
   otherCopies: z.array(OpenCopyJson).nullable().optional(),
+  /** The nodes that this config neither schedules nor has retired, and so does not prune. Null if they could not be read. */
+  otherNodes: z.array(OtherNodeJson).nullable().optional(),
   members: z.array(z.union([MemberStatusJson, UnreadableMemberJson])),
   /** The findings that the other fields do not show, each with its remedy. */
   warnings: z.array(z.string()),
@@ -129,6 +132,11 @@ const isStatusWarning = ({ id, code, alarm }: Assessment['findings'][number]): b
 const toCopiesJson = (copies: OpenCopies | undefined): OpenCopies['answer'] | null | undefined =>
   copies?.unasked === undefined ? copies?.answer : null;
 
+function toOtherNodesJson(others: OtherNodes | undefined): OtherNodes['answer'] | null | undefined {
+  if (others?.unasked !== undefined) return null;
+  return others?.answer.length === 0 ? undefined : others?.answer;
+}
+
 export const toStatusJson = (result: NetworkStatus): Json<typeof StatusJson> => ({
   network: result.network,
   vault: result.vault,
@@ -136,6 +144,7 @@ export const toStatusJson = (result: NetworkStatus): Json<typeof StatusJson> => 
   nodes: result.nodes.map(toNodeStatusJson),
   chains: result.chains.map(toChainStatusJson),
   otherCopies: toCopiesJson(result.otherCopies),
+  otherNodes: toOtherNodesJson(result.otherNodes),
   members: [...result.members.map(toMemberStatusJson), ...result.unreadableMembers.map(toUnreadableMemberJson)],
   warnings: result.assessment.findings
     .filter(isStatusWarning)

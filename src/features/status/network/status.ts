@@ -12,6 +12,7 @@ import { type OpenCopies, readCopies, selectCopies } from './copies.ts';
 import { createCachedExternalStateReader } from './external-state.ts';
 import { addLocks } from './locks.ts';
 import { type NodeStatus, readNodeStatuses } from './node-status.ts';
+import { type OtherNodes, readOtherNodes } from './other-nodes.ts';
 
 export interface NetworkStatus {
   readonly status: 'ON_TIME' | 'OVERDUE' | 'NO_SETS' | 'DAMAGED';
@@ -27,6 +28,7 @@ export interface NetworkStatus {
   readonly chains: readonly ChainStatus[];
   /** What `restore copy` has created of nodes that the config lacks. */
   readonly otherCopies?: OpenCopies | undefined;
+  readonly otherNodes?: OtherNodes | undefined;
   readonly members: readonly JudgedMember[];
   readonly unreadableMembers: readonly UnreadableMember[];
   /** A message for each damaged chain, on which the members' progress is unknown. */
@@ -50,9 +52,10 @@ export function createNetworkStatusReader(ctx: Context, { isThorough = false } =
     const now = ctx.clock.now();
     const reads = createVaultReads(vault, now);
     const assessment = await addLocks(ctx, await assess(reads));
-    const [statuses, copies] = await Promise.all([
+    const [statuses, copies, otherNodes] = await Promise.all([
       readNodeStatuses(ctx, assessment, reads, readExternalState),
       readCopies(ctx, vault),
+      readOtherNodes(ctx, vault),
     ]);
     const nodes = statuses.map((each) => ({ ...each, copies: selectCopies(copies, (node) => node === each.node) }));
     const chains = await Promise.all(
@@ -73,6 +76,7 @@ export function createNetworkStatusReader(ctx: Context, { isThorough = false } =
       nodes,
       chains,
       otherCopies: selectCopies(copies, (node) => !nodes.some((each) => each.node === node)),
+      otherNodes,
       members: await judgeMembers(ctx, overview, now),
       unreadableMembers: unreadable,
       unknownProgress,

@@ -1,3 +1,4 @@
+import { isSecondVaultCopiedOnAws } from '#config/from-aws.ts';
 import type { AnyNode } from '#config/nodes.ts';
 import { findSharedMoment } from '#config/sections/standbys.ts';
 import { getIntervalSeconds } from '#config/sets/every.ts';
@@ -24,9 +25,10 @@ import { describeRdsSnapshotCall, listSnapshotSources } from '../../backup/snaps
 import { listBackupWarnings } from '../../backup/warnings.ts';
 import { findPgBackRestConfig } from '../../restore/kinds/pgbackrest/plan/servers.ts';
 import type { Context } from '../../shared/context.ts';
+import { isBackedUpElsewhere, readNodeOwner } from '../../shared/inventory/node-owner.ts';
 import { getDatabaseVolumes } from '../../shared/inventory/node-snapshots.ts';
 import { getDatabaseRepositories } from '../../shared/inventory/pgbackrest.ts';
-import { createStandingReader, isInConfig } from '../../shared/inventory/retired-nodes.ts';
+import { isInConfig } from '../../shared/inventory/retired-nodes.ts';
 import { type PreparedNode, prepareSetNode } from '../../shared/nodes.ts';
 
 /** What retention would do with one set. */
@@ -120,12 +122,15 @@ async function explainUnscheduled(
   node: string,
   isInSecond: boolean,
 ): Promise<KeepReason | undefined> {
-  const isApplied = isInSecond ? isInConfig(ctx.config, node) : ctx.config.aws !== undefined;
-  if (isApplied) return undefined;
+  const { config } = ctx;
+  if (isInSecond && isSecondVaultCopiedOnAws(config)) return undefined;
 
-  const standing = await createStandingReader(ctx, first)({ name: node, kind: 'sets' });
-  if (standing === 'scheduled') return undefined;
-  return standing === 'retired' ? { code: 'node-retired', node } : { code: 'node-elsewhere' };
+  const owner = await readNodeOwner(ctx, first, node);
+  if (owner === undefined)
+    return (await isBackedUpElsewhere(ctx, first, node)) ? { code: 'node-elsewhere' } : { code: 'node-retired', node };
+
+  const isApplied = isInSecond ? isInConfig(config, node) : owner !== 'machine';
+  return isApplied ? undefined : { code: 'node-retired', node };
 }
 
 const toRetentionDecision = ({ set, keep, reasons }: RetentionPlan['sets'][number]) => ({

@@ -104,6 +104,7 @@ describe('a validator with both databases on one server in RDS', () => {
         signer: keys.signer,
         clock: { now },
         snapshots: createSnapshotJanitor(rds.client(), 'acme'),
+        stack: rds.state,
         policy: { keep: { keepLast: 1 }, timeZone: 'UTC' },
         lookupProtocol: getProtocol,
       },

@@ -1,17 +1,19 @@
 import { readFile, utimes, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { expect, test } from '@jest/globals';
+import { describe, expect, test } from '@jest/globals';
 import { createSnapshotJanitor } from '#aws/snapshots/janitor.ts';
-import { NodeName } from '#core/names.ts';
+import { NetworkName, NodeName } from '#core/names.ts';
 import type { Signer } from '#core/ports.ts';
 import type { RetentionPolicy } from '#core/sets/retention-policy.ts';
 import { DAY_MS } from '#core/time/day.ts';
+import { toRecordedSchedule } from '#core/time/recorded-schedule.ts';
 import { toSlot } from '#core/time/schedule.ts';
 import { run as retainNode } from '#lambdas/retain-node/run.ts';
 import { createFolderJanitor } from '#local/folder/folder-vault.ts';
 import { getProtocol } from '#protocols/registry.ts';
 import { serve } from '#test/support/loopback.ts';
 import { startStack, type TestStack } from '#test/support/restore/rds-stack.ts';
+import { backUpParticipant } from '#test/support/retention/site.ts';
 import { generateKeys } from '#test/support/sets/toy-sets.ts';
 import { getLeasesPrefix } from '#vault/layout/layout.ts';
 import { requestForget } from '#vault/sets/forget-requests.ts';
@@ -25,9 +27,9 @@ async function startWithThreeBackups(retention: string) {
 }
 
 /** The hourly pass of the deployed function. */
-const retain = ({ vault, folder, keys, rds, now }: TestStack, keep: RetentionPolicy) =>
+const retain = ({ vault, folder, keys, rds, now }: TestStack, keep: RetentionPolicy, node = 'bank') =>
   retainNode(
-    { node: NodeName.parse('bank') },
+    { node: NodeName.parse(node) },
     {
       vault,
       network: 'acme',
@@ -35,6 +37,7 @@ const retain = ({ vault, folder, keys, rds, now }: TestStack, keep: RetentionPol
       signer: keys.signer,
       clock: { now },
       snapshots: createSnapshotJanitor(rds.client(), 'acme'),
+      stack: rds.state,
       policy: { keep, timeZone: 'UTC' },
       lookupProtocol: getProtocol,
     },
@@ -90,6 +93,9 @@ test('the deployed function removes a retired node’s snapshots as previewed, a
   expect(await stack.json('prune', '--node', 'bank', '--dry-run')).toMatchObject({
     nodes: [{ skipped: 'aws', expired: ['bank/1'] }],
   });
+  expect(await stack.json('prune', '--dry-run')).toMatchObject({
+    nodes: [{ node: 'bank-eu' }, { node: 'bank', skipped: 'aws', expired: ['bank/1'] }],
+  });
   expect(await stack.json('prune', '--forget', 'bank')).toMatchObject({
     ok: true,
     nodes: [{ skipped: 'aws', expired: [] }],
@@ -136,4 +142,60 @@ test('a request to forget is void once a run has claimed a slot', async () => {
 
   stack.shiftClock(8 * DAY_MS);
   expect(await retain(stack, {})).toMatchObject({ expired: [] });
+});
+
+describe('a node that a machine backs up into the stack’s vault', () => {
+  const LAST = { keepLast: 1 };
+
+  async function startWithMachine() {
+    const stack = await startStack({ more: 'retention: { keepLast: 1 }\n' });
+    const schedule = toRecordedSchedule({ enabled: true, everySeconds: 86_400, timeZone: 'UTC' });
+    const run = { network: NetworkName.parse('acme'), schedule };
+
+    for (const seq of [1, 2, 3]) {
+      stack.shiftClock(3_600_000);
+      await backUpParticipant(stack.vault, stack.keys, stack.now(), seq, { name: 'branch', run });
+    }
+    return stack;
+  }
+
+  test('keeps its backups, is in no preview, and cannot be taken from its scheduler', async () => {
+    await using stack = await startWithMachine();
+
+    expect(await stack.json('status')).toMatchObject({ otherNodes: [{ node: 'branch', isBackedUpElsewhere: true }] });
+    expect(await stack.json('prune', '--dry-run')).toMatchObject({ nodes: [{ node: 'bank' }] });
+    expect(await stack.json('prune', '--node', 'branch')).toMatchObject({ ok: false });
+    expect(await retain(stack, LAST, 'branch')).toMatchObject({ expired: [] });
+  });
+
+  test('is pruned after its backups have stopped, once a person has run the command that `status` names', async () => {
+    await using stack = await startWithMachine();
+    const expired = ['branch/1', 'branch/2'];
+    stack.shiftClock(5 * DAY_MS);
+
+    const settle = expect.stringContaining('prune --node branch');
+    expect(await stack.json('status')).toMatchObject({ otherNodes: [{ isBackedUpElsewhere: false, settle }] });
+    expect(await stack.json('prune', '--node', 'branch', '--dry-run')).toMatchObject({ nodes: [{ expired }] });
+    expect(await retain(stack, LAST, 'branch')).toMatchObject({ expired: [] });
+
+    await stack.json('prune', '--node', 'branch');
+    expect(await stack.json('status')).not.toHaveProperty('otherNodes');
+    expect(await stack.json('prune', '--dry-run')).toMatchObject({ nodes: [{}, { node: 'branch', expired }] });
+    expect(await retain(stack, LAST, 'branch')).toMatchObject({ expired });
+  });
+
+  test('loses only the backup that `--forget` names, which the preview shows', async () => {
+    await using stack = await startWithMachine();
+    stack.shiftClock(5 * DAY_MS);
+    await stack.json('prune', '--forget', 'branch/2');
+
+    const notes = [expect.stringContaining('the stack removes branch/2 after')];
+    expect(await stack.json('prune', '--dry-run')).toMatchObject({
+      nodes: [{}, { node: 'branch', expired: [], notes }],
+    });
+
+    stack.shiftClock(20 * DAY_MS);
+    expect(await retain(stack, LAST, 'branch')).toMatchObject({ expired: ['branch/2'] });
+    expect(await retain(stack, LAST, 'branch')).toMatchObject({ expired: [] });
+  });
 });
