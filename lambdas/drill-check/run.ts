@@ -9,6 +9,7 @@ import type { Clock, Signer } from '#core/ports.ts';
 import type { RdsTarget, SnapshotCopies } from '#core/restore/rds.ts';
 import { buildDrillRecord, CHECK_POSITIONS_STEP, getOpenFilesStepName } from '#core/sets/drill.ts';
 import type { InputOf, OutputOf } from '#core/step.ts';
+import { omitThirdPartyMessage } from '#core/text/failure.ts';
 import type { Vault } from '#core/vault.ts';
 import type { Protocol } from '#protocols/protocol.ts';
 import { NoSuchSet, readManifest } from '#vault/logs/manifests.ts';
@@ -144,7 +145,7 @@ function toFileCheckStep({ component, drillOpen, failure }: OpenedComponent) {
   const { outcome, text, milliseconds } = drillOpen ?? {
     outcome: 'unknown' as const,
     milliseconds: 0,
-    text: `${failure?.Error}: ${parseCauseMessage(failure?.Cause ?? '')}`,
+    text: `${failure?.Error}: ${parseCauseMessage(omitThirdPartyMessage(failure?.Error ?? '', failure?.Cause ?? ''))}`,
   };
   if (outcome === 'passed' || outcome === 'failed')
     return { isLeft: false, step: { ...about, milliseconds, outcome, text } };
@@ -161,5 +162,5 @@ const buildPassedResult = (names: readonly string[]): DrillStepResult => ({
 const classifyRestoreError = ({ Error: name, Cause: cause }: DrillCheckInput['failure']): DrillStepResult => ({
   outcome: classifyTestErrorName(name),
   error: name,
-  text: `${name}: ${parseCauseMessage(cause)}`,
+  text: `${name}: ${parseCauseMessage(omitThirdPartyMessage(name, cause))}`,
 });

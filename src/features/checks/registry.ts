@@ -94,6 +94,7 @@ export const CHECKS: readonly (ListedCheck | Omit<ListedCheck, keyof LedgerCheck
         config: ctx.config,
         names: [...ctx.setNodes, ...ctx.chains].map(({ name }) => name),
         isProbing: ctx.isProbing,
+        now: ctx.clock.now(),
       })),
       ...(ctx.isProbing ? await checkSecondAccount(ctx) : []),
     ],
