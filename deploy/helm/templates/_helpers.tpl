@@ -39,7 +39,7 @@ metadata:
     app.kubernetes.io/component: {{ .component }}
     {{- with $values.podLabels }}{{ toYaml . | nindent 4 }}{{ end }}
   annotations:
-    {{- /* serve reads its config only at the start. */}}
+    {{- /* serve needs a restart for a new vault or secret. */}}
     checksum/config: {{ include "ledgerhold.config" .root | sha256sum | quote }}
     {{- with $values.podAnnotations }}{{ toYaml . | nindent 4 }}{{ end }}
 spec:

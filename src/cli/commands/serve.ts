@@ -1,8 +1,9 @@
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import { toSlot } from '#core/time/schedule.ts';
+import { hostsOnlyConsole } from '#features/serve/console-only.ts';
 import { ServeJson, toServeJson } from '#features/serve/json.ts';
-import type { ListenAddress } from '#features/serve/listener.ts';
-import { hostsOnlyConsole, serveOnce, serveUntilAborted } from '#features/serve/serve.ts';
+import type { ListenAddress, Listener } from '#features/serve/listener.ts';
+import { serveOnce, serveUntilAborted } from '#features/serve/serve.ts';
 import type { Context } from '#features/shared/context.ts';
 import { UsageError } from '#features/shared/usage-error.ts';
 import type { CliContext, CommandResult, HandlerFactory } from '../command.ts';
@@ -54,7 +55,10 @@ async function runServe(cli: CliContext, options: Options): Promise<CommandResul
   const { once, logFormat } = options;
   const isJsonLog = logFormat === undefined ? cli.flags.json : logFormat === 'json';
   const ctx = await (isJsonLog ? loadContextWithJsonLog(cli) : loadContext(withTimestampedLogLines(cli)));
-  if (once !== true) return serveWithConsole(ctx, options);
+  const onConfig = (each: Context): void => {
+    if (isJsonLog) nameNodesInJsonLog(cli, each);
+  };
+  if (once !== true) return serveWithConsole(ctx, options, onConfig);
   const report: Context['report'] = ({ type, message, brief = message }) => ctx.report({ type, message: brief });
   const result = await serveOnce(isJsonLog || cli.flags.json ? ctx : { ...ctx, report });
   const { errors, shortcomings, assessment } = result;
@@ -73,32 +77,57 @@ async function runServe(cli: CliContext, options: Options): Promise<CommandResul
   };
 }
 
-async function serveWithConsole(ctx: Context, { listen, consoleListen }: Options): Promise<never> {
-  const { console: config } = ctx.config;
-  if (config === undefined) {
-    if (consoleListen === undefined) return serveUntilAborted(ctx, listen);
+/** Each config gets a console of its own, so that nobody keeps a session or a role that the config has ended. */
+async function serveWithConsole(first: Context, options: Options, onConfig: (ctx: Context) => void): Promise<never> {
+  const { listen, consoleListen } = options;
+  if (first.config.console === undefined && consoleListen !== undefined) {
     const remedy = 'Add `console` to the config (docs/console.md), or run `ledgerhold console` for yourself.';
     throw new UsageError('--console-listen needs sign-in, which the config does not set up', remedy);
   }
-  const { startSharedConsole } = await import('#web/shared-server.ts');
-  const starting = startSharedConsole(ctx, config, consoleListen ?? { host: '127.0.0.1', port: 7780 });
-  // Without backups to take, a console that cannot start leaves nothing to do.
-  if (hostsOnlyConsole(ctx) && (await starting) === undefined)
-    throw new UsageError('the console did not start', 'Correct what the log names, and run this again.');
+
+  let starting: Promise<Listener | undefined> | undefined;
+  let closing: Promise<unknown> = Promise.resolve();
+  const replaceConsole = async (ctx: Context): Promise<void> => {
+    const isFirst = starting === undefined;
+    onConfig(ctx);
+
+    // The port is free at once. Only the end of `serve` waits for the actions that are still running.
+    const before = await starting;
+    closing = Promise.allSettled([closing, before?.close()]);
+    starting = startConsole(ctx, consoleListen);
+
+    // Without backups to take, a console that cannot start leaves nothing to do.
+    if (isFirst && hostsOnlyConsole(ctx) && (await starting) === undefined)
+      throw new UsageError('the console did not start', 'Correct what the log names, and run this again.');
+  };
+
   try {
-    return await serveUntilAborted(ctx, listen);
+    return await serveUntilAborted(first, listen, replaceConsole);
   } finally {
     await (await starting)?.close();
+    await closing;
   }
+}
+
+async function startConsole(ctx: Context, address: ListenAddress | undefined): Promise<Listener | undefined> {
+  const { console: config } = ctx.config;
+  if (config === undefined) return undefined;
+
+  const { startSharedConsole } = await import('#web/shared-server.ts');
+  return startSharedConsole(ctx, config, address ?? { host: '127.0.0.1', port: 7780 });
 }
 
 async function loadContextWithJsonLog(cli: CliContext): Promise<Context> {
   // An invalid config is logged as JSON too.
   cli.setLogFormat(createJsonLogFormat(cli.clock));
   const ctx = await loadContext(cli);
-  const nodes = ctx.config.nodes.map(({ name }) => name);
-  cli.setLogFormat(createJsonLogFormat(cli.clock, nodes));
+  nameNodesInJsonLog(cli, ctx);
   return ctx;
+}
+
+function nameNodesInJsonLog(cli: CliContext, { config }: Context): void {
+  const nodes = config.nodes.map(({ name }) => name);
+  cli.setLogFormat(createJsonLogFormat(cli.clock, nodes));
 }
 
 /** Adds the time to each line on stderr, for the log of a service. */

@@ -37,6 +37,7 @@ const TEXTS = {
 
   // Waits.
   'earlier-settings': ({ change }: { change: string }) => `for a week after a change of settings: ${change}`,
+  'replaced-config': ({ change }: { change: string }) => `for a day after an edit of the config: ${change}`,
   'awaits-copy': () => 'until the second vault has a copy',
   uncopied: () => UNCOPIED_TEXT,
 

@@ -1,9 +1,11 @@
-/** `prune` ends the weeks in the vaults from which it does not delete itself. */
+/** `prune` ends the weeks in the vaults from which it does not delete itself, and the day of a running `serve`. */
 
 import { isSecondVaultCopiedOnAws } from '#config/from-aws.ts';
+import type { Config } from '#config/schema.ts';
 import { isSameJson } from '#core/canonical.ts';
 import type { RetentionSettings } from '#core/decision/settings.ts';
 import { LedgerholdError } from '#core/errors.ts';
+import { findLongestSetAgeHours, getPruningWindows } from '#core/retention/node-settings.ts';
 import type { Vault } from '#core/vault.ts';
 import { withHangingDiskGuard } from '#local/disk/hanging-disk.ts';
 import { FORMAT_KEY } from '#vault/layout/layout.ts';
@@ -15,11 +17,36 @@ import {
   recordSettings,
   type SettingsLogs,
 } from '#vault/policy/settings.ts';
+import { getSettings } from '#vault/retention/gather.ts';
+import { findRetentionPolicy } from '../backup/snapshot-budget.ts';
 import { openSigner } from '../shared/config.ts';
 import { logProgress, logWarning } from '../shared/log.ts';
+import { notePrune } from '../shared/schedules/config-changes.ts';
 import { readConfigPublicKeys } from '../shared/signing-keys.ts';
 import { openVault } from '../shared/vaults.ts';
 import { type PruneContext, withReserve } from './context.ts';
+import { findSecondVaultPolicy } from './second-vault.ts';
+
+/** The settings by which this machine keeps a node's backups in each vault. */
+export interface NodeSettings {
+  readonly first: RetentionSettings;
+  readonly second?: RetentionSettings;
+}
+
+export function getNodeSettings(config: Config, node: string): NodeSettings {
+  const { nodes, timeZone, secondVault } = config;
+  const first = getSettings({
+    node,
+    keep: findRetentionPolicy(config, node),
+    timeZone,
+    pruningWindows: getPruningWindows(nodes),
+    maxSetAgeHours: findLongestSetAgeHours(nodes.filter(({ name }) => name === node)),
+  });
+  if (secondVault === undefined) return { first };
+
+  const policy = findSecondVaultPolicy(config, secondVault, node);
+  return { first, second: { ...first, role: 'second', policy } };
+}
 
 /**
  * Ends the weeks that were announced. `applied`: the settings that `prune` now applies to the first vault itself, which
@@ -27,6 +54,7 @@ import { type PruneContext, withReserve } from './context.ts';
  */
 export async function endPolicyWaits(ctx: PruneContext, node: string, applied?: RetentionSettings): Promise<void> {
   const { network, vault: location } = ctx.config;
+  await notePrune(ctx, node, getNodeSettings(ctx.config, node));
 
   try {
     const signer = await openSigner(ctx);

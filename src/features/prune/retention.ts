@@ -23,7 +23,8 @@ import type { RetentionPlan, RetentionRequest, RetentionResult } from '#vault/re
 import { buildRetentionRequest, type RetentionSubject, readRetentionPolicy } from '../backup/retention-request.ts';
 import { openSigner } from '../shared/config.ts';
 import { tryRecordResults } from '../shared/evidence/evidence.ts';
-import { logWarning } from '../shared/log.ts';
+import { logProgress, logWarning } from '../shared/log.ts';
+import { hasConfigChanged } from '../shared/schedules/config-changes.ts';
 import { openJanitor, openVault } from '../shared/vaults.ts';
 import type { PruneContext } from './context.ts';
 import { withReserve } from './context.ts';
@@ -169,6 +170,7 @@ export async function prepareRetention(ctx: PruneContext, target: RetentionTarge
   const { vault, firstVault, node } = subject;
   const signer = await openSigner(ctx);
   const { request, janitors } = await buildRetentionRequest(ctx, subject, signer);
+  const isScheduled = trigger === 'schedule';
 
   const ports: NodePassPorts = {
     vault: withReserve(ctx, vault, location),
@@ -177,23 +179,40 @@ export async function prepareRetention(ctx: PruneContext, target: RetentionTarge
     signer,
     clock: ctx.clock,
     ...janitors,
+    ...(isScheduled && { isPlanOutdated: () => isConfigOutdated(ctx, node) }),
     plan: (each) => planAfterReads(ctx, each, { maxReadBytes, inspect, janitors }),
     record: (results) => recordEvidence(ctx, node, results),
     onUnrecorded: ({ message, remedy }) =>
       logWarning(ctx, `${node}: the policy was not recorded: ${message}. ${remedy}`),
   };
   const settings = getSettings({ ...request, keep: recordedPolicy });
-  const { plan, apply } = await prepareNodePass(request, ports, { trigger, settings });
+
+  const waits = isScheduled ? (ctx.follower?.listReplaced(node, settings.role) ?? []) : [];
+  const isThinned = recordedPolicy !== target.keep;
+  const replaced = waits.map((wait) =>
+    isThinned ? { ...wait.settings, policy: pickLongTermPolicy(wait.settings.policy) } : wait.settings,
+  );
+  const { plan, apply } = await prepareNodePass({ ...request, replaced }, ports, { trigger, settings });
 
   return {
     plan,
     apply: async (signal) => {
+      for (const [index, { change, kept }] of plan.replaced.entries())
+        if (kept.length > 0) waits[index]?.announce(change, kept.length);
+
       const result = await apply(signal);
       if (location.folder !== undefined) await refillReserveFile(ctx.path(location.folder));
       return result;
     },
     damaged: plan.damaged.map(({ set, key }) => `${set.stored.id}: ${key} is missing or changed`),
   };
+}
+
+/** All scheduled retention passes here, in either vault. */
+async function isConfigOutdated(ctx: PruneContext, node: string): Promise<boolean> {
+  const hasChanged = await hasConfigChanged(ctx);
+  if (hasChanged) logProgress(ctx, `${node}: nothing expires until the edited config is taken up`);
+  return hasChanged;
 }
 
 async function recordEvidence(ctx: PruneContext, node: string, results: readonly Result[]): Promise<void> {

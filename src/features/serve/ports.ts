@@ -1,5 +1,6 @@
 import { listChainCompanionNodes } from '#config/chain/payloads.ts';
 import { isSetNode } from '#config/order.ts';
+import type { Config } from '#config/schema.ts';
 import { findSecretReferences, readSecret, SecretMissing } from '#config/secrets.ts';
 import { pause } from '#local/timers.ts';
 import { getSetLedger } from '#protocols/registry.ts';
@@ -26,7 +27,7 @@ import type { ServedNode } from './slots/node-schedule.ts';
 import { listServedNodes } from './slots/served-nodes.ts';
 import { createSlotSteps } from './slots/steps.ts';
 
-/** The nodes and ports of `serve`. The config is read only at the start. */
+/** The nodes and ports of `serve` under one config. */
 export interface ServeSetup {
   readonly nodes: readonly ServedNode[];
   readonly ports: ServePorts;
@@ -116,14 +117,17 @@ function createServeAssessor(
   };
 }
 
+/** Leaves out the secrets that a ledger reads from the node's own folder instead. */
+export function listSecretsToRead(config: Config) {
+  const restored = config.nodes.filter(isSetNode).map((node) => getSetLedger(node.protocol).getRestoredSecret?.(node));
+  return [...findSecretReferences(config)].filter(({ secret }) => !restored.includes(secret));
+}
+
 /** Warns of missing secrets at the start, not at the first alarm or run that needs them. */
 async function warnOfMissingSecrets(ctx: Context): Promise<void> {
   const { config, secrets } = ctx;
-  const restored = config.nodes.filter(isSetNode).map((node) => getSetLedger(node.protocol).getRestoredSecret?.(node));
 
-  for (const { path, secret } of findSecretReferences(config)) {
-    // The ledger reads such a secret from the node's own folder instead.
-    if (restored.includes(secret)) continue;
+  for (const { path, secret } of listSecretsToRead(config)) {
     // Secrets Manager is skipped, so that the start does not depend on another service.
     if (secret.secretsManager !== undefined) continue;
     try {

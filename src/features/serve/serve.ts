@@ -1,5 +1,3 @@
-import { isBackedUpOnAws } from '#config/aws/capture-sources.ts';
-import { isChainNode } from '#config/order.ts';
 import { canServeTest, RESTORE_TESTS_LINE } from '#config/restore/restore-tests.ts';
 import type { Assessment } from '#core/checks/findings.ts';
 import { getErrorMessage } from '#core/errors.ts';
@@ -10,7 +8,9 @@ import type { SetBackupStatus } from '../backup/sets/backup.ts';
 import type { Context } from '../shared/context.ts';
 import { logProgress, logWarning } from '../shared/log.ts';
 import { probeStateFolder } from '../shared/state.ts';
+import { hostsOnlyConsole } from './console-only.ts';
 import type { ServeFailure } from './failures.ts';
+import { type FollowPorts, followConfig, type Service } from './follow/follow.ts';
 import type { ListenAddress } from './listener.ts';
 import type { ServeMetrics } from './metrics/metrics.ts';
 import type { NotificationBacklog } from './notifications/dispatcher.ts';
@@ -21,7 +21,7 @@ import { runSchedulerOnce } from './scheduler/once.ts';
 import { runScheduler } from './scheduler/scheduler.ts';
 import { withHeartbeat } from './slots/heartbeat.ts';
 import { readCurrentSchedule } from './slots/node-schedule.ts';
-import type { ServedSlot } from './slots/slot-work.ts';
+import type { ServedSlot, SlotSteps } from './slots/slot-work.ts';
 
 export interface ServeResult {
   readonly slots: readonly ServedSlot[];
@@ -70,42 +70,45 @@ function toUnsentFailure({ channel, count, error: cause }: NotificationBacklog):
 
 /**
  * Runs this machine's schedules until the context's signal aborts, and then rejects with the signal's reason. Serves
- * `/metrics` and `/healthz` at `listen`.
+ * `/metrics` and `/healthz` at `listen`, also while the scheduler starts again for an edited config.
  */
-export async function serveUntilAborted(ctx: Context, listen?: ListenAddress): Promise<never> {
-  const serve = hostsOnlyConsole(ctx) ? waitUntilAborted : runSchedules;
-  if (listen === undefined) return serve(ctx);
+export async function serveUntilAborted(
+  ctx: Context,
+  listen?: ListenAddress,
+  onConfig: FollowPorts['onConfig'] = async () => {},
+): Promise<never> {
+  const serve = async (metrics?: ServeMetrics): Promise<never> => {
+    const prepare = (each: Context) => (hostsOnlyConsole(each) ? prepareWait(each) : prepareSchedules(each, metrics));
+    if (ctx.source !== undefined) return followConfig(ctx, ctx.source, { prepare, onConfig });
+
+    await onConfig(ctx);
+    return (await prepare(ctx)).run(ctx.signal);
+  };
+  if (listen === undefined) return serve();
+
   const { createServeMetrics } = await import('./metrics/metrics.ts');
   const { startMetricsServer } = await import('./metrics/server.ts');
   const metrics = createServeMetrics(ctx.config.network, ctx.clock);
   // First of all, so that a slow vault fails no liveness probe.
   const server = await startMetricsServer(ctx, listen, metrics);
   try {
-    return await serve(ctx, metrics);
+    return await serve(metrics);
   } finally {
     await server.close();
   }
 }
 
-/** Members with a folder get their files from this machine, even if all nodes run on AWS. */
-export function hostsOnlyConsole(ctx: Context): boolean {
-  const { console, members, nodes } = ctx.config;
-  const enabled = nodes.filter((node) => node.enabled || isChainNode(node));
-  return (
-    console !== undefined &&
-    members === undefined &&
-    enabled.length > 0 &&
-    enabled.every((node) => isBackedUpOnAws(ctx.config, node))
-  );
-}
-
-/** Writes nothing, so the rights to read are enough. */
-async function waitUntilAborted(ctx: Context): Promise<never> {
+/** Writes nothing to the vault, so the rights to read are enough. */
+async function prepareWait(ctx: Context): Promise<Service> {
   logProgress(ctx, 'all backups and alarms run on AWS, so this process hosts only the console');
-  for (;;) await pause(3600, ctx.signal);
+  return {
+    run: async (signal) => {
+      for (;;) await pause(3600, signal);
+    },
+  };
 }
 
-async function runSchedules(ctx: Context, metrics?: ServeMetrics): Promise<never> {
+async function prepareSchedules(ctx: Context, metrics?: ServeMetrics): Promise<Service> {
   await warnOfSetup(ctx);
   const { nodes, ports } = await prepareServe(ctx);
   const now = ctx.clock.now();
@@ -125,7 +128,17 @@ async function runSchedules(ctx: Context, metrics?: ServeMetrics): Promise<never
     logWarning(ctx, `no restore test is scheduled. Add \`${RESTORE_TESTS_LINE}\` to the config.`);
   const names = nodes.map(({ name }) => name);
   const observed = metrics?.observe(names, ports) ?? ports;
-  return withHeartbeat(ctx, nodes, true, () => runScheduler(nodes, observed, ctx.signal));
+
+  const run: Service['run'] = (signal, runBackup) => {
+    const backup: SlotSteps['backup'] = (name, slot, stop, extra) => {
+      const backUp = () => observed.steps.backup(name, slot, stop, extra);
+      const everySeconds = nodes.find((node) => node.name === name)?.schedule.everySeconds ?? 0;
+      return runBackup === undefined ? backUp() : runBackup(everySeconds, stop, backUp);
+    };
+    const steps = { ...observed.steps, backup };
+    return withHeartbeat(ctx, nodes, true, () => runScheduler(nodes, { ...observed, steps }, signal));
+  };
+  return { alarms: ports.alarms, run };
 }
 
 /** Also creates the state folder, by which an operator's commands find the state of a service. */

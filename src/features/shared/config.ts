@@ -1,3 +1,4 @@
+import { stat } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { getChainCompanionNode, listChainCompanionNodes } from '#config/chain/payloads.ts';
 import { ConfigMissing } from '#config/missing.ts';
@@ -7,9 +8,11 @@ import { assertNoPlaceholders } from '#config/placeholders.ts';
 import type { Config } from '#config/schema.ts';
 import type { SecretSources } from '#config/secrets.ts';
 import { omitArchives } from '#config/sets/archives.ts';
+import type { RetentionSettings } from '#core/decision/settings.ts';
 import { defineError, getErrorCode } from '#core/errors.ts';
 import { MAX_CONFIG_BYTES } from '#core/parsing/input-limits.ts';
 import type { ConvertFileTime, Encryption, Signer } from '#core/ports.ts';
+import type { ConfigState } from '#core/retention/config-change.ts';
 import { formatSuggestion } from '#core/text/nearest.ts';
 import type { Vault } from '#core/vault.ts';
 import { noEncryption } from '#io/crypto/no-encryption.ts';
@@ -34,6 +37,30 @@ export interface LoadedConfig {
   readonly filledView?: Vault | undefined;
   /** The OAuth tokens of a scheduler. Other commands share theirs only through the state folder. */
   readonly tokens?: TokenCache | undefined;
+  /** Absent if the config is in no file. */
+  readonly source?: ConfigSource | undefined;
+  /** Present in a `serve` that keeps running. */
+  readonly follower?: ConfigFollower | undefined;
+}
+
+/** Loads the same file again. */
+export interface ConfigSource {
+  readText(): Promise<string>;
+  /** Throws `ConfigInvalid`. */
+  parse(text: string): LoadedConfig;
+}
+
+/** What a running `serve` knows about the edits of its config. */
+export interface ConfigFollower {
+  getState(): ConfigState;
+  /** The settings of earlier configs that still keep a node's backups in a vault. */
+  listReplaced(node: string, role: RetentionSettings['role']): readonly ReplacedSettings[];
+}
+
+export interface ReplacedSettings {
+  readonly settings: RetentionSettings;
+  /** Reports the number of backups that only these settings keep. */
+  announce(change: string, backups: number): void;
 }
 
 /** How a message names the config. The file of a stack's config is a fetched copy, which nobody should edit. */
@@ -53,15 +80,8 @@ export async function loadConfig(
   { isBeforeDeploy = false, stack }: { readonly isBeforeDeploy?: boolean; readonly stack?: string | undefined } = {},
 ): Promise<LoadedConfig> {
   const file = resolveUserPath(cwd, configFile);
-  const text = await readTextFile(file, MAX_CONFIG_BYTES).catch((cause: unknown) => {
-    if (cause instanceof FileTooLarge) throw cause;
-    const remedy =
-      'Name it with --config FILE, or write one with `ledgerhold init`. To recover a lost config from your backups, run `ledgerhold init --vault URL --public-key public-key.pem`.';
-    if (getErrorCode(cause) === 'ENOENT') throw new ConfigMissing(`there is no config file ${file}`, remedy);
-    throw new ConfigMissing(`the config file ${file} cannot be read`, remedy, { cause });
-  });
+  const first = await readConfigText(file);
   const name = describeConfig({ configFile, stack });
-  assertNoPlaceholders(name, text, { isBeforeDeploy });
   // The file of a stack's config is in our state folder, where the user has no scripts or certificates.
   const folder = stack === undefined ? dirname(file) : cwd;
   const resolveFromConfigFolder = (relative: string) => resolveUserPath(folder, relative);
@@ -71,7 +91,40 @@ export async function loadConfig(
     // Loads the AWS SDK only if it is needed.
     secretsManager: async (id) => (await import('#aws/secrets/read-secret.ts')).readSecretValue(id),
   };
-  return { configFile, configText: text, config: parse(name, text), path: resolveFromConfigFolder, secrets };
+
+  const source: ConfigSource = {
+    readText: async () => ((await isStream(file)) ? first : readConfigText(file)),
+    parse: (text) => {
+      assertNoPlaceholders(name, text, { isBeforeDeploy });
+      return {
+        configFile,
+        configText: text,
+        config: parse(name, text),
+        path: resolveFromConfigFolder,
+        secrets,
+        source,
+      };
+    },
+  };
+  return source.parse(first);
+}
+
+/** A pipe, as in `--config <(…)`, can be read only once. */
+const isStream = (file: string): Promise<boolean> =>
+  stat(file).then(
+    (stats) => !stats.isFile() && !stats.isDirectory(),
+    // oxlint-disable-next-line ledgerhold/no-dropped-failure -- reading the file reports it
+    () => false,
+  );
+
+function readConfigText(file: string): Promise<string> {
+  return readTextFile(file, MAX_CONFIG_BYTES).catch((cause: unknown) => {
+    if (cause instanceof FileTooLarge) throw cause;
+    const remedy =
+      'Name it with --config FILE, or write one with `ledgerhold init`. To recover a lost config from your backups, run `ledgerhold init --vault URL --public-key public-key.pem`.';
+    if (getErrorCode(cause) === 'ENOENT') throw new ConfigMissing(`there is no config file ${file}`, remedy);
+    throw new ConfigMissing(`the config file ${file} cannot be read`, remedy, { cause });
+  });
 }
 
 /** The named node, or the only one. Throws `UnknownNode`. */

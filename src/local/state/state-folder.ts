@@ -82,7 +82,7 @@ function canAccess(path: string, mode: number): boolean {
   }
 }
 
-const canWriteOrCreate = (folder: string): boolean =>
+export const canWriteOrCreate = (folder: string): boolean =>
   existsSync(folder) ? canAccess(folder, constants.W_OK) : canWriteOrCreate(dirname(folder));
 
 /** Rejects with `StateFolderUnwritable` if `write` fails with an error of the system. */

@@ -67,6 +67,8 @@ export interface RetentionRequest
   readonly maxSetAgeHours?: number | undefined;
   /** Given if `vault` is the first vault, and has a second. */
   readonly second?: SecondVaultSettings | undefined;
+  /** Settings that a running `serve` has replaced. A backup goes only if they drop it too. */
+  readonly replaced?: readonly RetentionSettings[] | undefined;
   /** For a preview of the second vault: the backups that the first keeps. All others count as expired there. */
   readonly keptInFirst?: ReadonlySet<number> | undefined;
 }

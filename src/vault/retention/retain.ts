@@ -40,6 +40,7 @@ import { type LiveSet, toLiveSet } from './candidates.ts';
 import { type Cleanup, isSummaryStale, planCleanup } from './cleanup.ts';
 import { decideNode, type NodeDecision } from './decide.ts';
 import { type GatheredSet, gatherNode, type RetentionRequest } from './gather.ts';
+import { keepForReplacedSettings, type ReplacedEffect } from './replaced.ts';
 
 export type { RetentionRequest };
 
@@ -56,6 +57,7 @@ export interface RetentionPlan extends Cleanup, Pick<NodeDecision<GatheredSet>, 
   /** The damaged sets that the policy would have dropped. They stay, but their alarm ends. */
   readonly outlived: readonly LiveSet[];
   readonly history: RetainedHistory;
+  readonly replaced: readonly ReplacedEffect[];
   /** It carries out `prune --forget`, and applies no policy. */
   readonly isForgetting: boolean;
   /** The backups that are on hold or in use, even if they have expired. None of their files is deleted. */
@@ -138,7 +140,8 @@ async function planFromInventory(request: RetentionRequest, inventory: Inventory
 
   const gathered = await gatherNode(request, inventory, live);
   const { givenUp, outlived, history, changes, awaitingCopy, ...decision } = await decideNode(gathered, request);
-  const { decided = [], interrupted = [] } = Object.groupBy(decision.sets, ({ set, keep }) =>
+  const { sets: judged, replaced } = await keepForReplacedSettings(request, gathered, decision.sets);
+  const { decided = [], interrupted = [] } = Object.groupBy(judged, ({ set, keep }) =>
     !keep && inventory.role === 'first' && !set.row.shouldExist ? 'interrupted' : 'decided',
   );
 
@@ -171,6 +174,7 @@ async function planFromInventory(request: RetentionRequest, inventory: Inventory
     outlived,
     history,
     changes,
+    replaced,
     awaitingCopy,
     isForgetting: forgotten !== undefined,
     held: all.filter(isHeld).map(({ row }) => row.manifest),
@@ -250,6 +254,7 @@ export async function applyRetention(
   signal?: AbortSignal,
 ): Promise<RetentionResult> {
   assertNotCached(ports.vault);
+  if (await ports.isPlanOutdated?.()) return { expired: [], bytes: 0, swept: 0, snapshots: [], busy: [] };
 
   const dropped = plan.sets.filter(({ keep }) => !keep).toReversed();
   const held = [...plan.held];
@@ -271,6 +276,7 @@ export async function applyRetention(
     const manifest = set.stored.manifest.value;
     if (!plan.unfinished.includes(set) && (await isHeldSincePlan(plan, manifest, ports))) held.push(manifest);
     if (held.includes(manifest)) continue;
+    if (await ports.isPlanOutdated?.()) return { expired, bytes, swept: sweptWrites + swept.objects, snapshots, busy };
 
     await recordRemoval(set.stored.manifest.value.seq);
     const gone = await expireSet(set, reasons, ports, held);

@@ -20,6 +20,8 @@ export interface ExpirePorts extends SigningPorts {
   readonly snapshots?: SnapshotJanitor;
   /** Absent if the node has no snapshots of volumes. */
   readonly volumes?: VolumeJanitor;
+  /** Asked before each backup. If true, the config has changed since the plan, and nothing more is deleted. */
+  readonly isPlanOutdated?: (() => Promise<boolean>) | undefined;
   /** Called when nothing holds a set any more, before its first file goes. */
   readonly beforeExpiry?: ((seq: number) => Promise<unknown>) | undefined;
 }

@@ -1,5 +1,6 @@
 import { parentPort } from 'node:worker_threads';
 import { BUGS, type BugName } from './bugs.ts';
+import { runConfigEdits } from './config-edits.ts';
 import { EVENTS } from './events.ts';
 import { runLastingProblems } from './guarantee-scenario.ts';
 import { INVENTORY_BUGS, type InventoryBugName } from './inventory-bugs.ts';
@@ -21,6 +22,8 @@ export interface Job {
   readonly daily?: DailyBackups;
   /** Plays years of backups that are lost in many ways instead. */
   readonly inventory?: InventoryYears;
+  /** Plays edits of a running scheduler's config instead. */
+  readonly editsConfig?: boolean;
   /** Adds the product's own progress messages to each scenario's log. */
   readonly isVerbose?: boolean;
 }
@@ -33,10 +36,11 @@ export interface Outcome {
 }
 
 async function playScenario(
-  { year, lasting, daily, inventory }: Job,
+  { year, lasting, daily, inventory, editsConfig }: Job,
   ...scenario: Parameters<typeof runScenario>
 ): Promise<Failure | Failure[] | undefined> {
   if (lasting !== undefined) return runLastingProblems(lasting, ...scenario);
+  if (editsConfig === true) return runConfigEdits(...scenario);
   if (daily !== undefined) return runDailyBackups(daily, ...scenario);
   if (inventory !== undefined) return runInventoryYears(inventory, ...scenario);
   return year === undefined ? runScenario(...scenario) : runYear(year, ...scenario);

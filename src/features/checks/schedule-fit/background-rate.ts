@@ -109,6 +109,6 @@ export function judgeRate(loads: readonly NodeLoad[], rate: number): CheckFindin
 
   const sufficient = findSufficientRate(loads);
   const value = sufficient % 1e6 === 0 ? `${sufficient / 1e6} MB/s` : `${sufficient / 1e3} kB/s`;
-  const remedy = advise`Set ${setting('backgroundRateLimit', value)}, which suffices at today’s sizes, and restart \`serve\`.`;
+  const remedy = advise`Set ${setting('backgroundRateLimit', value)}, which suffices at today’s sizes.`;
   return problems.map((text) => toWarnFinding('BACKGROUND_RATE_LOW', text, remedy));
 }

@@ -11,7 +11,7 @@ type ObservedPorts = Pick<ServePorts, 'assess' | 'alarms' | 'steps'>;
 
 /** The metrics of one `serve`. They come from memory: a scrape runs no check and reads no vault. */
 export interface ServeMetrics {
-  /** Returns the same ports, which also record their assessments and runs. */
+  /** Returns the same ports, which also record their assessments and runs. A node's counts outlast a new config. */
   observe<Ports extends ObservedPorts>(nodes: readonly string[], ports: Ports): Ports;
   /** Resolves to Prometheus's text format. */
   render(): Promise<string>;
@@ -34,10 +34,10 @@ export function createServeMetrics(network: string, clock: Clock): ServeMetrics 
 
   const recordRuns =
     (steps: SlotSteps): SlotSteps['backup'] =>
-    async (node, slot, signal) => {
+    async (node, slot, signal, extra) => {
       const statistics = runs.get(node) ?? { sealed: 0, failed: 0 };
       const start = readSeconds();
-      const run = await steps.backup(node, slot, signal).catch((error: unknown) => {
+      const run = await steps.backup(node, slot, signal, extra).catch((error: unknown) => {
         if (!signal.aborted) statistics.failed += 1;
         throw error;
       });
@@ -72,7 +72,8 @@ export function createServeMetrics(network: string, clock: Clock): ServeMetrics 
 
   return {
     observe: (nodes, ports) => {
-      for (const node of nodes) runs.set(node, { sealed: 0, failed: 0 });
+      for (const node of runs.keys()) if (!nodes.includes(node)) runs.delete(node);
+      for (const node of nodes) if (!runs.has(node)) runs.set(node, { sealed: 0, failed: 0 });
       alarms = ports.alarms;
       const assess = async () => {
         const assessment = await ports.assess();

@@ -31,7 +31,7 @@ function createService() {
       .split('\n')
       .filter((line) => line.startsWith('ledgerhold_'))
       .map((line) => line.replace(/^ledgerhold_|\{network="net"\}|network="net",/g, ''));
-  return { time, alarms, assess, backup, ports, scrape, monitor: () => refreshAlarms(ports, signal) };
+  return { time, alarms, assess, backup, ports, metrics, scrape, monitor: () => refreshAlarms(ports, signal) };
 }
 
 test('Prometheus metrics show a node’s health as unknown until the first health check has run', async () => {
@@ -40,6 +40,19 @@ test('Prometheus metrics show a node’s health as unknown until the first healt
   expect(samples).toContain('restorable{node="a",state="unknown"} 1');
   expect(samples.join()).not.toMatch(/needs_attention|assessment_timestamp/);
   expect(assess).not.toHaveBeenCalled();
+});
+
+test('the counts of runs continue under an edited config, except for a node that has left it', async () => {
+  const { ports, metrics, backup, scrape } = createService();
+  backup.mockResolvedValue({ outcome: 'sealed', set: 'a/1', verdict: 'proven' });
+  await ports.steps.backup('a', 'slot', signal, 'changes');
+  expect(backup).toHaveBeenCalledWith('a', 'slot', signal, 'changes');
+
+  metrics.observe(['a', 'b'], ports);
+  expect(await scrape()).toContain('runs_total{node="a",result="sealed"} 1');
+
+  metrics.observe(['b'], ports);
+  expect((await scrape()).join()).not.toContain('node="a"');
 });
 
 test('Prometheus metrics show the problems and alarms that the latest health check found', async () => {
