@@ -229,11 +229,11 @@ test('the off-site vault has its own retention, and the backups that it keeps ca
 
 test('a backup that gets a hold while the off-site vault is pruned is neither deleted nor recorded as deleted', async () => {
   await serveOnce(await loadWithThreeBackups([SET_NODE], `${SECOND_VAULT}\nretention: { keepLast: 3 }`));
+  await pruneBackups(await folder.load([SET_NODE], { more: 'retention: { keepLast: 1 }' }), {});
   const ctx = await folder.load([SET_NODE], { more: `${SECOND_VAULT}\nretention: { keepLast: 1 }` });
   const vault = folder.openVault();
   const second = createFolderVault(folder.resolve('second'));
   const { clock, signal } = ctx;
-  await pruneBackups(await folder.load([SET_NODE], { more: 'retention: { keepLast: 1 }' }), {});
   const reads = [1, 2, 3].map((seq) => ({ kind: 'read', vault: 'second', seq, files: [] }) as const);
   await tryRecordResults(ctx, 'serve', new Map([['toy-1', reads]]));
   await copyMissingVaultObjects(vault, second);

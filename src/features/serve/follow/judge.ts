@@ -70,8 +70,8 @@ function assertSameVaults(running: LoadedConfig, next: LoadedConfig): void {
   if (network !== running.config.network) throw new UsageError('`network` has changed', remedy);
 
   for (const key of ['vault', 'secondVault'] as const) {
-    const [before, after] = [running, next].map(({ config, path }) => describePlace(config[key], path));
-    if (!isSameJson(before, after)) throw new UsageError(`\`${key}\` has changed`, remedy);
+    const describe = ({ config, path }: LoadedConfig) => describePlace(config[key], path);
+    if (!isSameJson(describe(running), describe(next))) throw new UsageError(`\`${key}\` has changed`, remedy);
   }
 }
 
