@@ -300,18 +300,16 @@ export async function waitForPromotion(server: Server, run: Run): Promise<void> 
   }
 }
 
-/** pgBackRest's exit code if the stanza belongs to another server. */
-const ARCHIVE_MISMATCH = 44;
-
 /** Later restores need the new timeline's history, and a new standby would promote itself at the recovery target. */
 export async function resumeArchiving(server: Server, run: Run): Promise<void> {
   const shell = openShell(server, run);
   const pgBackRest = formatPgBackRest(server);
   // If another server has had the stanza meanwhile, an upgrade gives it back, and keeps the backups of both.
+  // Otherwise the upgrade changes nothing. The exit code does not tell the two apart.
   await shell(`cd ${quote(server.data)}
 push() { ${pgBackRest} --no-archive-async archive-push "$PWD/$1" >&2; }
 for file in pg_wal/*.history; do
-  push "$file" || { [ $? = ${ARCHIVE_MISMATCH} ] && ${pgBackRest} stanza-upgrade >&2 && push "$file"; } || exit 1
+  push "$file" || { ${pgBackRest} stanza-upgrade >&2 && push "$file"; } || exit 1
 done
 umask 077; grep -Ev "^(recovery_target|restore_command|archive_mode = 'off')" postgresql.auto.conf > postgresql.auto.conf.tmp
 mv postgresql.auto.conf.tmp postgresql.auto.conf`);
