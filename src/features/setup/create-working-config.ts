@@ -8,13 +8,9 @@ import type { VaultLocation } from '#config/schema.ts';
 import { ignoreError, LedgerholdError } from '#core/errors.ts';
 import { NetworkName } from '#core/names.ts';
 import { MAX_JSON_FILE_BYTES } from '#core/parsing/input-limits.ts';
-import { normalizeServerUrl } from '#core/parsing/normalize-url.ts';
 import { isInstallable } from '#io/postgres/packages/select.ts';
 import { formatInstallRemedy, listToolFolders } from '#io/postgres/tool-folder.ts';
 import { readTextFile } from '#io/system/text-file.ts';
-import { discoverCanton } from '#ledgers/canton/setup/canton.ts';
-import { discoverChain } from '#ledgers/ethereum/setup/chain.ts';
-import { isComposeProject } from '#ledgers/ethereum/setup/chain-service.ts';
 import { FORMAT_KEY } from '#vault/layout/layout.ts';
 import type { Json } from '../shared/json.ts';
 import { FileExists, FileNotWritten } from '../shared/system/new-file.ts';
@@ -31,8 +27,8 @@ import {
   writeProjectFiles,
 } from './create-config.ts';
 import { writeIfAbsent } from './create-keys.ts';
+import { discoverNodes, unquote } from './discover/addresses.ts';
 import { type Discovery, type DiscoveryContext, type DiscoveryRequest, SECRETS_FOLDER } from './discover/discovery.ts';
-import { discoverFolder, hasNodeFolder } from './discover/folder.ts';
 import { installPostgres } from './install-postgres.ts';
 import { NewConfigJson } from './json.ts';
 import { listVaultFolders, writeServiceUnit } from './service-unit.ts';
@@ -71,7 +67,7 @@ export async function createWorkingConfig(
   if (request.network !== undefined && !NetworkName.safeParse(request.network).success)
     throw new UsageError('--network is not a valid name', 'Write up to 40 lower-case letters, digits and hyphens.');
   const prefix = await chooseFilePrefix(file);
-  const discovery = prefixFiles(await discover({ ...ctx, configFolder: dirname(file) }, request), prefix);
+  const discovery = prefixFiles(await discoverNodes({ ...ctx, configFolder: dirname(file) }, request), prefix);
   const { vault, isNamed } = await chooseVault(ctx, request.vault, file, prefix);
   const vaultFolder = vault.folder === undefined ? undefined : path(vault.folder);
   if (vaultFolder !== undefined && !relative(vaultFolder, file).startsWith('..'))
@@ -134,33 +130,6 @@ async function chooseVault(
   const question = `Where to store the backups: s3://BUCKET?region=REGION, or a folder on another machine; Enter for ${folder}, which is lost with this machine: `;
   const answer = unquote((await ctx.ask?.(question)) ?? '');
   return answer === '' ? { vault: { folder }, isNamed: false } : parse(answer);
-}
-
-const unquote = (typed: string): string => typed.trim().replace(/^["'`‘“](.*)["'`’”]$/s, '$1');
-
-function discover(ctx: DiscoveryContext, request: DiscoveryRequest): Promise<Discovery> {
-  const cleaned = request.addresses
-    .map(unquote)
-    .map((each) => each.replace(/^(?:jdbc:)?(\w+:)/i, (_, scheme: string) => scheme.toLowerCase()));
-  const getKey = (each: string) => (each.startsWith('http') && normalizeServerUrl(each)) || each;
-  const addresses = [...new Map(cleaned.map((each) => [getKey(each), each])).values()];
-  const folder = addresses.find((each) => /^[~./]/.test(each) || (each !== '' && existsSync(ctx.resolvePath(each))));
-  const others = addresses.filter((each) => each !== folder);
-  const isChainUnderCompose =
-    folder !== undefined &&
-    others.length > 0 &&
-    others.every((each) => /^https?:\/\//.test(each)) &&
-    isComposeProject(ctx.resolvePath(folder)) &&
-    !hasNodeFolder(ctx.resolvePath(folder));
-  if (isChainUnderCompose) return discoverChain(ctx, request, others, ctx.resolvePath(folder));
-  if (folder !== undefined) return discoverFolder(ctx, request, ctx.resolvePath(folder), others);
-  const databases = addresses.filter((each) => /^postgres(ql)?:\/\//.test(each));
-  const web = addresses.filter((each) => /^https?:\/\//.test(each));
-  if (databases.length + web.length < addresses.length) {
-    const remedy = 'Write a database like postgres://USER@HOST:5432, and a node like http://HOST:8545 or ./FOLDER.';
-    throw new UsageError('an address does not begin with postgres://, http:// or https://', remedy);
-  }
-  return databases.length > 0 ? discoverCanton(ctx, request, databases, web) : discoverChain(ctx, request, web);
 }
 
 /** Keeps the secrets and the genesis apart from those of another config in the same folder. */

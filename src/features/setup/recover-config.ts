@@ -13,7 +13,6 @@ import { defineError, LedgerholdError, readOrElse } from '#core/errors.ts';
 import { isSameVault, type Vault } from '#core/vault.ts';
 import { mapConcurrent } from '#io/async/map-concurrent.ts';
 import { memoize } from '#io/async/memoize.ts';
-import { readBackedUpInstallations } from '#ledgers/canton/setup/splice-installations.ts';
 import { getSetLedger } from '#protocols/registry.ts';
 import { getBucketSettings, withBucketSettings } from '#stores/kinds.ts';
 import { listNestedVaultPrefixes } from '#vault/files/uncited.ts';
@@ -26,6 +25,7 @@ import { findNewestManifest } from '#vault/sets/newest.ts';
 import type { BaseContext } from '../shared/context.ts';
 import { openDecryption } from '../shared/decryption.ts';
 import type { Json } from '../shared/json.ts';
+import { loadHooksOfAll } from '../shared/ledger-table.ts';
 import { readPublicKeys } from '../shared/signing-keys.ts';
 import { writeNewFile } from '../shared/system/new-file.ts';
 import { resolveUserPath } from '../shared/system/paths.ts';
@@ -127,7 +127,7 @@ export async function recoverConfig(ctx: BaseContext, request: RecoverRequest): 
   const unit = await writeUnitIfServed(ctx, request, config, path);
 
   const written = { file, path, text, config, keys, geneses, unit };
-  return { ...describeRecovery(ctx, request, source, written), page: await writePage(request, source, written) };
+  return { ...describeRecovery(ctx, request, source, written), page: await writePage(ctx, request, source, written) };
 }
 
 /** Finds the vault, and takes its config or drafts one. Writes no file. */
@@ -220,11 +220,16 @@ function describeRecovery(
 
 /** A rehearsal creates no key, and a key in KMS may not exist yet. In both cases the page names the user's key. */
 async function writePage(
+  ctx: BaseContext,
   { configFile, rehearsal = false }: RecoverRequest,
   source: Source,
   { config, path }: Written,
 ): Promise<string> {
-  const installations = await readBackedUpInstallations(source.vault, config.nodes);
+  const protocols = config.nodes.map(({ protocol }) => protocol);
+  const installations = {};
+  for (const ledger of await loadHooksOfAll(ctx.ledgers, 'setup', protocols))
+    Object.assign(installations, await ledger.readInstallations?.(source.vault, config.nodes));
+
   const namesUserKey = rehearsal || config.signing.kms !== undefined;
   const fingerprint = namesUserKey ? listEarlierFingerprints(source)[0] : undefined;
 

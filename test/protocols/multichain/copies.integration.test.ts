@@ -248,7 +248,7 @@ test('the plan, the runbook and `restore check` of a MultiChain node have the sa
 });
 
 test.each([
-  ['./nowhere', /has no MultiChain or Core Lightning node/],
+  ['./nowhere', /has no Core Lightning or MultiChain node/],
   ['data', /has several nodes/],
   ['data/other', /does not answer/],
 ])('`init %s` writes no config, and says why', async (folder, message) => {

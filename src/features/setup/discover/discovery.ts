@@ -58,3 +58,7 @@ export function addSecret(files: Map<string, string>, name: string, secret: stri
   files.set(file, `${secret}\n`);
   return { file };
 }
+
+/** A valid name for a node or network, made from any text. */
+export const toName = (text: string, fallback: string): string =>
+  /[a-z][a-z0-9-]{0,22}[a-z0-9]/.exec(text.toLowerCase().replace(/[^a-z0-9]+/g, '-'))?.[0] ?? fallback;
