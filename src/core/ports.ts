@@ -45,8 +45,8 @@ export interface Signer {
 /** Transforms a byte stream in order and in bounded memory. A chunk is valid until the next one is requested. */
 export type ByteFilter = (source: AsyncIterable<Uint8Array>) => AsyncIterable<Uint8Array>;
 
-/** Decrypts artifacts. Only an age key that the operator has given has `recipients`: its public keys. */
-export type Decryption = ByteFilter & { readonly recipients?: readonly string[] };
+/** Decrypts artifacts. Only an age key that the operator has given has `recipients`, its public keys, and `file`. */
+export type Decryption = ByteFilter & { readonly recipients?: readonly string[]; readonly file?: string };
 
 /** Encrypts artifacts for keys that the capturing machine does not have. */
 export interface Encryption {

@@ -25,6 +25,8 @@ describeWithPostgres('the guides to retention, retiring a node and moving a vaul
 
   beforeAll(async () => {
     fixture = await startCliFixture({ megabytes: 0 });
+    // The guide to the setup has moved it offline.
+    await rm(at('identity.txt'));
   });
   beforeEach(async () => {
     days = 0;

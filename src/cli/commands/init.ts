@@ -149,8 +149,6 @@ async function runInit(cli: CliContext, flags: Flags, args: readonly string[]): 
   refuseOptions(otherModes, 'does not go with an address');
   const ctx = { ...createBaseContext(cli), ask: cli.ask };
   const data = await createWorkingConfig(ctx, { ...flags, addresses, configFile: cli.flags.config });
-  if (data.unignored.length > 0)
-    cli.warn(`Add to .gitignore, so that git ignores the keys: ${data.unignored.join(' ')}`);
   return { exit: 0, code: 'WRITTEN', data, schema: WorkingConfigJson, text: formatWorkingConfig(data, ctx) };
 }
 

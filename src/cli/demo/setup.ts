@@ -7,6 +7,7 @@ import { generateAgeIdentity } from '#io/crypto/age.ts';
 import { parseConnection } from '#io/postgres/connection.ts';
 import { dumpPglite, PLAIN_DUMP } from '#io/postgres/dumps/pglite-dump.ts';
 import { NoPostgresTools } from '#io/postgres/tool-folder.ts';
+import { IDENTITY_COPIES_FILE } from '#local/keys/identity-files.ts';
 import { generateSigningKeyFile } from '#local/keys/key-file-signer.ts';
 import type { CliContext } from '../command.ts';
 import { findCancunCapableGeth } from './geth.ts';
@@ -115,6 +116,8 @@ async function resetDemoFolderWithNewKeys({ cwd }: CliContext, folder: string): 
   await mkdir(join(folder, '.ledgerhold'), { recursive: true, mode: 0o700 });
   const { identity, recipient } = await generateAgeIdentity();
   await writeFile(join(cwd, DEMO_FILES.identity), `${identity}\n`, { mode: 0o600 });
+  // The demo's key needs no offline copy.
+  await writeFile(join(folder, '.ledgerhold', IDENTITY_COPIES_FILE), JSON.stringify([recipient]));
   await writeFile(join(cwd, DEMO_FILES.publicKey), await generateSigningKeyFile(join(folder, 'signing-key.pem')));
   return recipient;
 }

@@ -21,7 +21,7 @@ const KEY_PURPOSES: Readonly<Record<string, string>> = {
 const PUBLIC_KEY_PURPOSE = 'verifies backups. Copy it to another place';
 
 export const formatNewConfig = (
-  { gitignore, unignored, keys, placeholderLines, page }: NewConfig,
+  { gitignore, keys, placeholderLines, page }: NewConfig,
   configFile: string,
   formatCommand: BaseContext['formatCommand'],
 ): string[] => [
@@ -29,7 +29,6 @@ export const formatNewConfig = (
   ...formatTable(
     keys.map(({ name, isNew }) => [`  ${name}`, isNew ? 'new' : 'kept', KEY_PURPOSES[name] ?? PUBLIC_KEY_PURPOSE]),
   ),
-  ...(unignored.length === 0 ? [] : [`Add to ${gitignore.file}, so that git ignores secrets: ${unignored.join(' ')}`]),
   `Keep a copy of ${basename(page)} offline: it says how to restore on a new machine.`,
   '',
   `${formatPlaceholderAdvice(placeholderLines, configFile)} Then run:`,

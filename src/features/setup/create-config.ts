@@ -14,6 +14,7 @@ import { PACKAGE_ROOT } from '../shared/system/package-root.ts';
 import { resolveUserPath } from '../shared/system/paths.ts';
 import { createMissingKeys, writeIfAbsent } from './create-keys.ts';
 import type { NewConfigJson } from './json.ts';
+import { type GitProtection, keepOutOfGit } from './keep-out-of-git.ts';
 import { getConfigName } from './paths.ts';
 import { keepEarlierRecoveryPage, writeRecoveryPage } from './write-page.ts';
 
@@ -33,12 +34,9 @@ export interface NewConfigRequest {
   readonly protocol: string;
 }
 
-export interface NewConfig extends Json<typeof NewConfigJson> {
-  /** The .gitignore next to the config. */
-  readonly gitignore: { readonly file: string; readonly isNew: boolean };
-}
+export interface NewConfig extends Json<typeof NewConfigJson>, Pick<GitProtection, 'gitignore'> {}
 
-/** Writes a commented config, its keys, and a .gitignore for them. Never overwrites a file. Rejects with `FileExists`. */
+/** Writes a commented config, its keys, and a .gitignore for them. Overwrites no file. Rejects with `FileExists`. */
 export async function writeExampleProject(ctx: BaseContext, request: NewConfigRequest): Promise<NewConfig> {
   const file = ctx.resolvePath(request.configFile);
   await assertConfigAbsent(file);
@@ -54,21 +52,33 @@ export async function writeExampleProject(ctx: BaseContext, request: NewConfigRe
   return written;
 }
 
+interface ProjectExtras {
+  readonly installations?: Installations | undefined;
+  /** Writes the other files that the config names, such as its secrets. */
+  readonly writeNamedFiles?: () => Promise<void>;
+}
+
 /** Writes `template` as the config, with the keys that it names, their .gitignore and the recovery page. */
 export async function writeProjectFiles(
   ctx: BaseContext,
   request: NewConfigRequest,
   template: string,
-  installations?: Installations,
+  { installations, writeNamedFiles }: ProjectExtras = {},
 ): Promise<NewConfig> {
   const { protocol } = request;
   const file = ctx.resolvePath(request.configFile);
-  // In this order, git never sees the keys, and `init` can be repeated after any failure.
-  const gitignore = await writeGitignore(file);
-  const { keys, recipient } = await createMissingKeys(ctx, dirname(file), {
+  const wanted = {
     signing: template.includes('./signing-key.pem'),
     encryption: template.includes(RECIPIENT_PLACEHOLDER),
-  });
+  };
+  const keyFiles = [wanted.signing && 'signing-key.pem', wanted.encryption && 'identity.txt'].filter(
+    (name) => name !== false,
+  );
+
+  // In this order, git never sees the keys, and `init` can be repeated after any failure.
+  const { gitignore, unignored } = await keepOutOfGit(ctx, file, parse(template), keyFiles);
+  await writeNamedFiles?.();
+  const { keys, recipient } = await createMissingKeys(ctx, dirname(file), wanted);
   const text = template.replace(RECIPIENT_PLACEHOLDER, recipient ?? RECIPIENT_PLACEHOLDER);
   await writeNewConfig(file, text);
   const path = (each: string) => resolveUserPath(dirname(file), each);
@@ -82,7 +92,7 @@ export async function writeProjectFiles(
     keepElsewhere: (['identity.txt', 'public-key.pem'] as const).filter((each) =>
       keys.some(({ name }) => name === each),
     ),
-    unignored: gitignore.isNew ? [] : await findMissingLines(gitignore.file, SECRET_FILES),
+    unignored,
     gitignore,
     page: await writeRecoveryPage(source),
   };
@@ -100,12 +110,6 @@ export async function writeNewConfig(file: string, text: string): Promise<void> 
   if (!(await writeIfAbsent(file, text))) throw createExistsError(file);
 }
 
-/** Writes a .gitignore for the keys beside a config, unless there is one. */
-export async function writeGitignore(configFile: string): Promise<NewConfig['gitignore']> {
-  const file = join(dirname(configFile), '.gitignore');
-  return { file, isNew: await writeIfAbsent(file, `${SECRET_FILES.join('\n')}\n`) };
-}
-
 /** `choice` is one of `PROTOCOLS_WITH_EXAMPLE`. */
 export async function readExample(choice: string): Promise<{ protocol: string; example: string }> {
   const client = ETHEREUM_CLIENTS.find((name) => name === choice);
@@ -115,14 +119,6 @@ export async function readExample(choice: string): Promise<{ protocol: string; e
 }
 
 export const toNewConfigJson = ({ gitignore: _, ...fields }: NewConfig): Json<typeof NewConfigJson> => fields;
-
-/** The files with private keys, as named in the examples and by `keys rotate`. */
-const SECRET_FILES = ['signing-key*.pem', 'identity*.txt', 'keys.json'];
-
-async function findMissingLines(file: string, lines: readonly string[]): Promise<string[]> {
-  const present = (await readFile(file, 'utf8')).split('\n').map((line) => line.trim());
-  return lines.filter((line) => !present.includes(line) && !present.includes(`/${line}`));
-}
 
 /** Keeps the files of a new config apart from those of another in its folder: `b-` for b.yaml. Empty if it is alone. */
 export async function chooseFilePrefix(file: string): Promise<string> {

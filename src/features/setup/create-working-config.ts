@@ -1,6 +1,6 @@
 import { existsSync } from 'node:fs';
 import { mkdir } from 'node:fs/promises';
-import { dirname, join, relative } from 'node:path';
+import { dirname, join } from 'node:path';
 import { Document, isMap, visit } from 'yaml';
 import * as z from 'zod';
 import { parseConfig } from '#config/parse.ts';
@@ -10,6 +10,7 @@ import { NetworkName } from '#core/names.ts';
 import { MAX_JSON_FILE_BYTES } from '#core/parsing/input-limits.ts';
 import { isInstallable } from '#io/postgres/packages/select.ts';
 import { formatInstallRemedy, listToolFolders } from '#io/postgres/tool-folder.ts';
+import { isWithin, resolveLinks } from '#io/system/links.ts';
 import { readTextFile } from '#io/system/text-file.ts';
 import { FORMAT_KEY } from '#vault/layout/layout.ts';
 import type { Json } from '../shared/json.ts';
@@ -70,7 +71,7 @@ export async function createWorkingConfig(
   const discovery = prefixFiles(await discoverNodes({ ...ctx, configFolder: dirname(file) }, request), prefix);
   const { vault, isNamed } = await chooseVault(ctx, request.vault, file, prefix);
   const vaultFolder = vault.folder === undefined ? undefined : path(vault.folder);
-  if (vaultFolder !== undefined && !relative(vaultFolder, file).startsWith('..'))
+  if (vaultFolder !== undefined && isWithin(resolveLinks(vaultFolder), resolveLinks(file)))
     throw new UsageError('the config and its keys would be inside the vault', 'Give --vault a folder of its own.');
   const { vault: opened, probe } = await openStore(vault, { path });
   if (isNamed) await probe(false);
@@ -85,18 +86,10 @@ export async function createWorkingConfig(
   // systemd does not start a service whose writable folder is missing.
   for (const folder of [dirname(file), vaultFolder ?? []].flat()) await createFolder(folder);
   if (discovery.testFolder !== undefined) await createFolder(path(discovery.testFolder), 0o700);
-  if (files.some(([name]) => name.includes(SECRETS_FOLDER))) {
-    await createFolder(path(SECRETS_FOLDER), 0o700);
-    await writeIfAbsent(join(path(SECRETS_FOLDER), '.gitignore'), '*\n');
-  }
-  for (const [name, text] of files)
-    await writeIfAbsent(path(name), text, name.includes(SECRETS_FOLDER) ? 0o600 : 0o666);
-  const written = await writeProjectFiles(
-    ctx,
-    { ...request, protocol: discovery.protocol },
-    template,
-    discovery.installations,
-  );
+  const written = await writeProjectFiles(ctx, { ...request, protocol: discovery.protocol }, template, {
+    installations: discovery.installations,
+    writeNamedFiles: () => writeDiscoveredFiles(files, path),
+  });
   if (vaultFolder === undefined) {
     const message = `The service lacks this shell’s variables. Put the bucket’s into ${SECRETS_FOLDER}/env, as NAME=value.`;
     ctx.report({ type: 'warning', message });
@@ -177,6 +170,18 @@ async function omitPresentFiles(files: Discovery['files'], path: (name: string) 
       throw new FileExists(`${path(name)} exists; it was left as it is`, 'Move it away, or use another folder.');
   }
   return [...files].filter(([name]) => !existsSync(path(name)));
+}
+
+async function writeDiscoveredFiles(
+  files: readonly (readonly [name: string, text: string])[],
+  path: (name: string) => string,
+): Promise<void> {
+  if (files.some(([name]) => name.includes(SECRETS_FOLDER))) {
+    await createFolder(path(SECRETS_FOLDER), 0o700);
+    await writeIfAbsent(join(path(SECRETS_FOLDER), '.gitignore'), '*\n');
+  }
+  for (const [name, text] of files)
+    await writeIfAbsent(path(name), text, name.includes(SECRETS_FOLDER) ? 0o600 : 0o666);
 }
 
 async function createFolder(folder: string, mode = 0o777): Promise<void> {

@@ -11,7 +11,7 @@ export const NewConfigJson = z.object({
   keys: z.array(z.object({ name: z.string(), isNew: z.boolean() })),
   /** The lines of the config with a value to replace. */
   placeholderLines: z.array(z.int()),
-  /** The patterns of secret files that an existing .gitignore is missing. */
+  /** The existing secret files that `git add` would still take, as it does if git tracks them. */
   unignored: Lines,
   /** The page to keep offline. */
   page: z.string(),

@@ -39,11 +39,12 @@ import {
   listEarlierFingerprints,
 } from './adapt-config.ts';
 import { writeCdkApp } from './create-aws-config.ts';
-import { assertConfigAbsent, writeGitignore, writeNewConfig } from './create-config.ts';
+import { assertConfigAbsent, writeNewConfig } from './create-config.ts';
 import { createSigningKeys, readRecipients } from './create-keys.ts';
 import { draftFromExample } from './example-config.ts';
 import { readStoredGenesisFiles, writeMissingGenesisFiles } from './genesis-files.ts';
 import type { RecoveredConfigJson } from './json.ts';
+import { keepOutOfGit } from './keep-out-of-git.ts';
 import { isRenamedConfig } from './renamed-config.ts';
 import { reviewStoredConfig } from './review-config.ts';
 import { listVaultFolders, writeServiceUnit } from './service-unit.ts';
@@ -110,12 +111,18 @@ export async function recoverConfig(ctx: BaseContext, request: RecoverRequest): 
   const source = await readSource(ctx, request, publicKeys, path);
   assertStolenKeyAbsent(source, path);
 
-  await writeGitignore(file);
   const usableSigning = findUsableSigning(source, path);
   const needsNewKey = usableSigning === undefined && !rehearsal;
+  const config = adaptConfig(source, { usableSigning, rehearsal });
+
+  const privateFiles = [
+    needsNewKey && 'signing-key.pem',
+    source.isDecrypted && file,
+    request.identity !== undefined && request.identity !== 'kms' && ctx.resolvePath(request.identity),
+  ].filter((each) => each !== false);
+  await keepOutOfGit(ctx, file, config, privateFiles);
   const keys = needsNewKey ? await createSigningKeys(dirname(file)) : [];
 
-  const config = adaptConfig(source, { usableSigning, rehearsal });
   const geneses = await readStoredGenesisFiles(config.nodes, source.vault, publicKeys);
   // On the other machines, a file would hide every later genesis that the vault receives.
   if (!rehearsal && !source.isMemberCopy) await writeMissingGenesisFiles(geneses, path);

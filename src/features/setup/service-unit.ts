@@ -14,7 +14,7 @@ const ROOT_CAPABILITIES = 'CAP_CHOWN CAP_DAC_OVERRIDE CAP_FOWNER CAP_KILL CAP_SE
 const escapeSpecifiers = (text: string): string => text.replaceAll('%', '%%');
 const quote = (text: string): string => JSON.stringify(escapeSpecifiers(text));
 
-interface WrittenPlaces extends Pick<Config, 'vault' | 'secondVault'> {
+export interface WrittenPlaces extends Pick<Config, 'vault' | 'secondVault'> {
   readonly restoreTests?: { readonly dir?: string | undefined } | undefined;
 }
 

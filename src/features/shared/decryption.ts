@@ -10,10 +10,11 @@ export async function openDecryption(
 ): Promise<Decryption | undefined> {
   if (identity === undefined || testKey !== undefined) return testKey;
   if (identity === 'kms') return (await import('#aws/sets/kms-ciphers.ts')).createKmsDecryption();
-  const text = await readTextFile(resolvePath(identity)).catch((cause: unknown) => {
+  const file = resolvePath(identity);
+  const text = await readTextFile(file).catch((cause: unknown) => {
     const remedy = 'Give the path of a file that exists and that you may read.';
     throw new UsageError(`${identity} cannot be read`, remedy, { cause });
   });
   const age = await import('#io/crypto/age.ts');
-  return Object.assign(age.createAgeDecryption(text), { recipients: await age.listAgeRecipients(text) });
+  return Object.assign(age.createAgeDecryption(text), { recipients: await age.listAgeRecipients(text), file });
 }

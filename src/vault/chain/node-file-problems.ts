@@ -19,3 +19,7 @@ export const openNodeFileProblems = (
   keys: StatePlace['keys'],
 ): TaskState<NodeFileProblem[]> =>
   openTaskState({ vault, name: `${node}.node-files`, keys }, z.array(NodeFileProblem), []);
+
+/** The id of the last machine on which a backup has found any of these files. Null if none has. */
+export const openNodeMachine = (vault: Vault, node: string, keys: StatePlace['keys']): TaskState<string | null> =>
+  openTaskState({ vault, name: `${node}.node-machine`, keys }, z.string().nullable(), null);

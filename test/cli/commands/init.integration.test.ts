@@ -150,7 +150,7 @@ describe('init with a chain’s address', () => {
       return runCli(['init', node.url, '-c', `${version}.yaml`], { cwd, env: { PATH: `${cwd}:/usr/bin:/bin` } });
     };
     expect((await initWithGeth('1.17.8')).stderr).toMatch(/is geth 1\.17\.8.*Install geth 1\.13\.15.*restore\.binary/);
-    expect(await initWithGeth('1.13.15')).toMatchObject({ exit: 0, stderr: '' });
+    expect(await initWithGeth('1.13.15')).toMatchObject({ exit: 0, stderr: expect.not.stringContaining('geth') });
   });
 
   test('init accepts quotes and capitals in an address, and counts a repeated address once', async () => {

@@ -43,11 +43,12 @@ async function importOutputs() {
   return writeStackOutputsIntoConfig(createTestContext({ cwd }), { configFile, outputs: 'outputs.json' });
 }
 
-test('init warns of secret files that an existing .gitignore does not cover', async () => {
+test('init keeps an existing .gitignore, and refuses to write the config twice', async () => {
   await writeFile(join(cwd, '.gitignore'), 'identity*.txt\n/keys.json\n');
   const create = () => writeExampleProject(createTestContext({ cwd }), { configFile, protocol: 'splice' });
   const created = await create();
-  expect(created).toMatchObject({ unignored: ['signing-key*.pem'], gitignore: { isNew: false } });
+  expect(created).toMatchObject({ unignored: [], gitignore: { isNew: false } });
+  expect(await readFile(join(cwd, '.gitignore'), 'utf8')).toMatch(/^identity\*\.txt\n\/keys\.json\n.*signing-key/s);
   assertMatchesSchema(json.NewConfigJson, toNewConfigJson(created));
   await expect(create()).rejects.toMatchObject({ name: 'FileExists' });
 });

@@ -177,6 +177,7 @@ function buildConfig({ driver, nodes }: Network, own: Node): object {
           binary: driver.binary,
           args: driver.args,
           validator: own.name,
+          keyKeptElsewhere: true,
           datadir: own.datadir,
         },
         deployment: { commands: { dir: '..', start: './start.sh', stop: 'true' } },

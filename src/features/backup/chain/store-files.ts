@@ -1,6 +1,7 @@
 import { createHmac } from 'node:crypto';
 import { statSync } from 'node:fs';
 import { readdir, readFile, stat } from 'node:fs/promises';
+import { hostname } from 'node:os';
 import { dirname, join } from 'node:path';
 import { Readable } from 'node:stream';
 import { type FileContents, formatNodeId, MAX_NODE_FILE_BYTES, type StoredNodeFile } from '#core/chain/identity.ts';
@@ -8,16 +9,18 @@ import { defineError, ignoreError, LedgerholdError, readOrElse } from '#core/err
 import type { ByteFilter } from '#core/ports.ts';
 import { decodeText } from '#core/text/decode-text.ts';
 import { formatBytes } from '#core/text/format-bytes.ts';
+import { sha256 } from '#io/crypto/digest.ts';
 import { readAllBytes } from '#io/streams/chunks.ts';
 import { FileTooLarge, FileUnreadable, getFileErrorCodeOrFallback, ignoreMissingFile } from '#io/system/file-errors.ts';
 import { deriveNodeId } from '#protocols/ethereum/nodes/node-id.ts';
 import { type EthereumNode, listOwnFiles } from '#protocols/schema/chain-node.ts';
 import { appendIdentityRecord, NODE_FILES } from '#vault/chain/identity.ts';
 import { recordNodeFileAccess } from '#vault/chain/node-file-access.ts';
-import { type NodeFileProblem, openNodeFileProblems } from '#vault/chain/node-file-problems.ts';
+import { type NodeFileProblem, openNodeFileProblems, openNodeMachine } from '#vault/chain/node-file-problems.ts';
 import { resolveTrustedKeys, type SigningPorts } from '#vault/logs/trust.ts';
 import { type LoadedConfig, openEncryption, openSigner } from '../../shared/config.ts';
 import { readConfigPublicKeys } from '../../shared/signing-keys.ts';
+import { findConfigStateFolders } from '../../shared/state.ts';
 import { readMacKey } from '../store-config.ts';
 import { formatOtherKeyRemedy, listBackedUpPaths, type OwnNode, readOwnNode } from './own-node.ts';
 
@@ -27,30 +30,42 @@ type Ports = Pick<SigningPorts, 'vault' | 'clock'> & { readonly warn: (text: str
 
 /**
  * Stores the own node's key and files that have changed. A failure does not end the backup, and the stored version goes
- * on counting. It is recorded for `status`, unless this machine has none of the files, and so is not the node's.
+ * on counting. It is recorded for `status`, unless this machine is not the node's.
  */
 export async function storeNodeFilesOrWarn(ctx: LoadedConfig, chain: EthereumNode, ports: Ports): Promise<void> {
   const paths = listBackedUpPaths(ctx.config, chain);
-  const problems = await storeEach(ctx, chain, paths, ports);
+  if (paths.length === 0) return;
 
+  const problems = await storeEach(ctx, chain, paths, ports);
   const present = await Promise.all(paths.map((path) => isPresent(ctx.path(path)).catch(ignoreError(FileUnreadable))));
-  if (present.every((each) => each === false)) return;
+  const hasAnyFile = present.some((each) => each !== false);
 
   await readOrElse(
-    () => recordProblems(ctx, chain, problems, ports),
+    () => recordProblems(ctx, chain, { problems, hasAnyFile }, ports),
     ({ message, remedy }) => ports.warn(`\`status\` may not show which files were backed up: ${message}. ${remedy}`),
   );
 }
 
+/** The node's machine is the last one that had any of its files. It stays so if they all vanish. */
 async function recordProblems(
   ctx: LoadedConfig,
   { name }: EthereumNode,
-  problems: NodeFileProblem[],
+  { problems, hasAnyFile }: { readonly problems: NodeFileProblem[]; readonly hasAnyFile: boolean },
   { vault }: Ports,
 ): Promise<void> {
   const trust = await resolveTrustedKeys(vault, await readConfigPublicKeys(ctx));
   const keys = { trust, signer: await openSigner(ctx), network: ctx.config.network };
-  await openNodeFileProblems(vault, name, keys).update(() => problems);
+
+  const machine = await identifyMachine(ctx);
+  const ofNode = await openNodeMachine(vault, name, keys).update((last) => (hasAnyFile ? machine : last));
+  if (ofNode === machine) await openNodeFileProblems(vault, name, keys).update(() => problems);
+}
+
+/** Two machines may share a config and its signing key, and cloned ones also a host name. */
+async function identifyMachine(ctx: LoadedConfig): Promise<string> {
+  // oxlint-disable-next-line ledgerhold/no-dropped-failure -- macOS and most containers have none
+  const systemId = await readFile('/etc/machine-id', 'utf8').catch(() => '');
+  return sha256(Buffer.from([systemId, hostname(), findConfigStateFolders(ctx).current].join('\n')));
 }
 
 async function storeEach(
@@ -69,15 +84,15 @@ async function storeEach(
       await storeIfChanged(ctx, chain, own, path, ports);
     } catch (error) {
       if (!(error instanceof LedgerholdError)) throw error;
-      ports.warn(`${path} was not backed up: ${error.message}. ${error.remedy}`);
-      problems.push({
-        path,
-        isOutdated: error.cause instanceof FileTooLarge,
-        text: error.message,
-        remedy: error.remedy,
-      });
+
       // Beside a missing or new key, the other files may be those of a fresh installation.
-      if (path === chain.restore?.keyFile || (own !== undefined && heldOwnKey(chain, own, path))) break;
+      const isKey = path === chain.restore?.keyFile || (own !== undefined && heldOwnKey(chain, own, path));
+      const skipsOthers = isKey && listOwnFiles(chain).at(-1) !== path;
+      const text = `${error.message}${skipsOthers ? ', so the node’s other files were skipped too' : ''}`;
+      ports.warn(`${path} was not backed up: ${text}. ${error.remedy}`);
+      problems.push({ path, isOutdated: error.cause instanceof FileTooLarge, text, remedy: error.remedy });
+
+      if (isKey) break;
       // The other places in the data directory would fail in the same way.
       if (!isNamed && error instanceof FileUnreadable) break;
     }
@@ -105,8 +120,12 @@ async function storeIfChanged(
   const isKey = path === chain.restore?.keyFile;
   const { contents, isOwnedByRoot } = await readContents(ctx.path(path), isKey).catch((cause: unknown) => {
     if (cause instanceof LedgerholdError) throw cause;
-    const remedy = 'Run `ledgerhold backup` on the node’s machine, as a user who may read it.';
-    throw new NodeFileUnusable(`it cannot be read (${getFileErrorCodeOrFallback(cause)})`, remedy, { cause });
+    const code = getFileErrorCodeOrFallback(cause);
+    const remedy =
+      code === 'ENOENT'
+        ? 'Put it back, or correct the config. Then run `ledgerhold backup` on the node’s machine.'
+        : 'Run `ledgerhold backup` on the node’s machine, as a user who may read it.';
+    throw new NodeFileUnusable(`it cannot be read (${code})`, remedy, { cause });
   });
   const id = isKey ? requireOwnKey(contents, own) : undefined;
   const hasKeyOf = isKey ? undefined : findOwnKey(contents, own, heldOwnKey(chain, own, path));

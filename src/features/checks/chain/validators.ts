@@ -15,7 +15,7 @@ import type { NodeHead } from '#protocols/ethereum/nodes/chain-source.ts';
 import { fetchConsensusHeader } from '#protocols/ethereum/nodes/consensus-header.ts';
 import { fetchNodeIds, fetchValidatorTest } from '#protocols/ethereum/nodes/node-id.ts';
 import { findSplit } from '#protocols/ethereum/nodes/split.ts';
-import { type EthereumNode, listOwnFiles } from '#protocols/schema/chain-node.ts';
+import { type EthereumNode, hasKeySecrets, listOwnFiles } from '#protocols/schema/chain-node.ts';
 import { isNodeAbsent } from '#protocols/shared/answers.ts';
 import { openKeySecretProblems } from '#vault/chain/key-secrets.ts';
 import { openNodeFileProblems } from '#vault/chain/node-file-problems.ts';
@@ -116,20 +116,42 @@ async function checkStoredFiles(
   }
   if (decrypt !== undefined) for (const record of stored.values()) await decryptNodeFile(record, decrypt);
   await decryptKeySecrets(ctx, chain, own);
+  return checkKeyHasBackup(ctx, chain, own, heads);
+}
 
+/** The backups of the blocks work, and only the node's own part is missing, so these findings notify and never page. */
+const toNotifyingFinding = (problem: string, text: string, remedy: string): CheckFinding => ({
+  ...toFailFinding(problem, text, remedy),
+  alarm: 'IDENTITIES_MISSING',
+});
+
+async function checkKeyHasBackup(
+  ctx: CheckContext,
+  chain: EthereumNode,
+  own: OwnNode,
+  heads: readonly NodeHead[],
+): Promise<CheckFinding[]> {
+  const { name, id, stored, secrets } = own;
   const { keyFile, keyKeptElsewhere = false } = chain.restore ?? {};
-  const isInSecret = own.secrets.some(({ hasKeyOf }) => hasKeyOf !== undefined && hasKeyOf === own.id);
-  if (keyFile !== undefined || isInSecret) return [toOkFinding(`the vault has the key of ${name}`)];
+  const isInRecord = id !== undefined && [...stored.values(), ...secrets].some(({ hasKeyOf }) => hasKeyOf === id);
+  if (keyFile !== undefined || isInRecord) return [toOkFinding(`the vault has the key of ${name}`)];
+
+  const kept = toOkFinding(`the key of ${name} is kept by you; \`restore.keyFile\` would back it up`);
   // A member's copy cannot hold a key.
-  if (keyKeptElsewhere || ctx.config.vault.readOnly === true || !(await maySign(ctx, chain, own, heads)))
-    return [toOkFinding(`the key of ${name} is kept by you; \`restore.keyFile\` would back it up`)];
-  const remedy =
-    'Name its file as `restore.keyFile`, or its secret in `restore.keySecrets`. Both need `encryption`. If you keep it safe yourself, set `restore.keyKeptElsewhere: true`.';
+  if (keyKeptElsewhere || ctx.config.vault.readOnly === true) return [kept];
+
+  // `chainsCheck` reports that no node answers.
+  const [asked] = [...heads.filter(({ node }) => node.name === name), ...heads];
+  if (asked === undefined) return [];
+  if (!(await maySign(ctx, chain, own, asked))) return [kept];
+
+  // Without the node's id, or before a backup has read them, nothing shows which key the secrets have.
+  const mayBeInSecret = hasKeySecrets(chain) && (id === undefined || secrets.length === 0);
   return [
-    toWarnFinding(
+    (mayBeInSecret ? toWarnFinding : toNotifyingFinding)(
       'VALIDATOR_KEY_MISSING',
       `no backup has the key of ${name}, without which a restored validator signs nothing`,
-      remedy,
+      'Name its file as `restore.keyFile`, or its secret in `restore.keySecrets`. Both need `encryption`. If you keep it safe yourself, set `restore.keyKeptElsewhere: true`.',
     ),
   ];
 }
@@ -163,12 +185,12 @@ async function checkLastStoring(ctx: CheckContext, { name }: EthereumNode, own: 
     .filter(({ path }) => own.stored.has(path))
     .map(({ path, isOutdated, text, remedy }) =>
       isOutdated
-        ? toFailFinding(
+        ? toNotifyingFinding(
             'NODE_FILES_OUTDATED',
             `the backup of ${path} is outdated: ${text}`,
             `${remedy} Then run \`ledgerhold backup --node ${name}\`.`,
           )
-        : toWarnFinding('NODE_FILES_OUTDATED', `the last backup did not store ${path}: ${text}`, remedy),
+        : toNotifyingFinding('NODE_FILES_OUTDATED', `the last backup did not store ${path}: ${text}`, remedy),
     );
 }
 
@@ -205,12 +227,11 @@ async function maySign(
   { signal }: CheckContext,
   chain: EthereumNode,
   { name, id }: OwnNode,
-  heads: readonly NodeHead[],
+  { node, head }: NodeHead,
 ): Promise<boolean> {
-  const own = heads.find(({ node }) => node.name === name);
-  const header = own && (await fetchConsensusHeader(own.node, own.head, signal));
-  if (own === undefined || header?.isFinal !== true) return false;
-  const known = id ?? (await fetchNodeIds([own.node], signal)).get(name);
-  const isValidator = known === undefined ? undefined : (await fetchValidatorTest(own.node, own.head, signal))(known);
+  if (!(await fetchConsensusHeader(node, head, signal)).isFinal) return false;
+
+  const known = id ?? (node.name === name ? (await fetchNodeIds([node], signal)).get(name) : undefined);
+  const isValidator = known === undefined ? undefined : (await fetchValidatorTest(node, head, signal))(known);
   return isValidator ?? chain.validators.some((each) => each.name === name);
 }

@@ -1,12 +1,11 @@
-import { execFile } from 'node:child_process';
-import { dirname } from 'node:path';
-import { promisify } from 'node:util';
+import { basename, dirname } from 'node:path';
 import { listChainCompanionNodes } from '#config/chain/payloads.ts';
 import { writesUnencrypted } from '#config/from-aws.ts';
 import { isChainNode } from '#config/order.ts';
 import {
   type CheckFinding,
   catchErrorAsFinding,
+  checkUnlessUnread,
   toFailFinding,
   toOkFinding,
   toWarnFinding,
@@ -16,6 +15,7 @@ import { formatSetId } from '#core/names.ts';
 import { getRecipients, hasAllRecipients } from '#core/sets/recipients.ts';
 import { formatCount } from '#core/text/format-count.ts';
 import { mapConcurrent } from '#io/async/map-concurrent.ts';
+import { wouldGitAdd } from '#io/system/git.ts';
 import { mapNodes } from '#vault/access/concurrency.ts';
 import { readReceipts, type StoredManifest } from '#vault/logs/manifests.ts';
 import { toFingerprint } from '#vault/logs/trust.ts';
@@ -26,20 +26,28 @@ import { withRecording } from '../../shared/evidence/recording.ts';
 import { takeNodeInventory, VAULT_ONLY } from '../../shared/inventory/inventory.ts';
 import { findSigningKeyMismatch } from '../../shared/signing-keys.ts';
 import type { Check, CheckContext } from '../check.ts';
+import { checkIdentityHasCopy } from './identity-copy.ts';
 
-/** Checks that the signing key exists, that only its owner can read it, and that it belongs to the vault. */
+/** Checks the private keys on this machine. */
 export const signingCheck: Check = {
   id: 'signing',
   title: 'signing key',
-  run: async (ctx) => {
-    if (ctx.config.rehearsal === true) return [toOkFinding('a rehearsal signs nothing')];
-    const fingerprint = await (await openSigner(ctx)).fingerprint();
-    const problem = await findSigningKeyMismatch(ctx, ctx.vault);
-    if (problem !== undefined)
-      return [(problem.blocks ? toFailFinding : toWarnFinding)('SIGNING_KEY_UNSAFE', problem.text, problem.remedy)];
-    return [toOkFinding(`fingerprint ${fingerprint}`)];
-  },
+  otherAlarm: 'KEY_UNCONFIRMED',
+  run: async (ctx) => [
+    await checkSigningKey(ctx),
+    ...(await checkUnlessUnread('whether the decryption key has a copy', () => checkIdentityHasCopy(ctx))),
+  ],
 };
+
+/** Checks that the signing key exists, that only its owner can read it, and that it belongs to the vault. */
+async function checkSigningKey(ctx: CheckContext): Promise<CheckFinding> {
+  if (ctx.config.rehearsal === true) return toOkFinding('a rehearsal signs nothing');
+  const fingerprint = await (await openSigner(ctx)).fingerprint();
+  const problem = await findSigningKeyMismatch(ctx, ctx.vault);
+  if (problem !== undefined)
+    return (problem.blocks ? toFailFinding : toWarnFinding)('SIGNING_KEY_UNSAFE', problem.text, problem.remedy);
+  return toOkFinding(`fingerprint ${fingerprint}`);
+}
 
 /** Checks that the public key is also kept elsewhere, and that the private key cannot be committed by mistake. */
 export const publicKeyCopyCheck: Check = {
@@ -59,13 +67,7 @@ export const publicKeyCopyCheck: Check = {
 
 /** Warns if the key file is in a git repository that does not ignore it, because `git add .` would publish it. */
 async function checkKeyFileIsGitIgnored(file: string): Promise<readonly CheckFinding[]> {
-  const checkIgnore = promisify(execFile)('git', ['-C', dirname(file), 'check-ignore', '--quiet', '--', file]);
-  // Exit status 0: ignored; 1: not ignored; 128: no repository. If git is not installed, there is no risk either.
-  const status = await checkIgnore.then(
-    () => 0,
-    ({ code }: { readonly code?: unknown }) => code,
-  );
-  if (status !== 1) return [];
+  if (!(await wouldGitAdd(dirname(file), basename(file)))) return [];
   return [
     toWarnFinding('KEY_IN_GIT', `${file} is in a git repository that does not ignore it`, 'Add it to `.gitignore`.'),
   ];

@@ -10,13 +10,18 @@ import { LedgerholdError } from '#core/errors.ts';
 import { listBackedUpPaths } from '#features/backup/chain/own-node.ts';
 import type { CheckContext } from '#features/checks/check.ts';
 import { resolveDeployment } from '#features/restore/deployment/open.ts';
-import { isWithin } from '#protocols/ethereum/restore/mounts.ts';
 import { hasKeySecrets } from '#protocols/schema/chain-node.ts';
 import { compareWithRunningNode, type NodeComparison } from '../restore/compare-node.ts';
 import { assertImagePresent } from '../restore/container.ts';
 import { tryReadConfigFile } from '../restore/import-options.ts';
 import { findMountProblem } from '../restore/mounted-datadir.ts';
-import { describeLeftOut, findMountedFiles, LEFT_OUT_REMEDY, mergeWithMounted } from '../restore/mounted-files.ts';
+import {
+  coversPath,
+  describeLeftOut,
+  findMountedFiles,
+  LEFT_OUT_REMEDY,
+  mergeWithMounted,
+} from '../restore/mounted-files.ts';
 import { resolveProgram } from '../restore/settings.ts';
 import { describeUnsavedFiles, listUnsavedFiles } from '../restore/unsaved-files.ts';
 
@@ -57,7 +62,7 @@ async function checkReferencedFiles(
   const needsKeyFile = restore?.keyFile === undefined && restore?.keyKeptElsewhere !== true && !hasKeySecrets(node);
 
   const isBackedUp = (path: string) =>
-    listBackedUpPaths(ctx.config, node).some((each) => isWithin(ctx.path(each), path));
+    listBackedUpPaths(ctx.config, node).some((each) => coversPath(ctx.path(each), path));
   const named = listUnsavedFiles({
     ...setup,
     configText: await tryReadConfigFile(setup),
@@ -72,7 +77,8 @@ async function checkReferencedFiles(
     datadir,
     configFolder: ctx.path('.'),
     keyFile: locateKeyFile(ctx, node, comparison),
-    isBackedUp: (path) => isBackedUp(path) || path === ofProcess?.keyFile || named.some((each) => isWithin(each, path)),
+    isBackedUp: (path) =>
+      isBackedUp(path) || [ofProcess?.keyFile ?? [], named].flat().some((each) => coversPath(each, path)),
   });
   const findings = toUnsavedFindings(ctx, mergeWithMounted(named, mounted));
   if (mounted.leftOut.length > 0)

@@ -8,6 +8,7 @@ import { resolveDeployment } from '#features/restore/deployment/open.ts';
 import type { LoadedConfig } from '#features/shared/config.ts';
 import { readGenesisJson } from '#features/verify/genesis.ts';
 import { memoize } from '#io/async/memoize.ts';
+import { resolveLinks } from '#io/system/links.ts';
 import { buildDockerRun } from '#protocols/ethereum/restore/docker-run.ts';
 import { type Mounts, toHostPath } from '#protocols/ethereum/restore/mounts.ts';
 import { compareBesuRules } from '#protocols/ethereum/restore/rules.ts';
@@ -30,7 +31,7 @@ import {
 } from './compose-service.ts';
 import { askContainerUser } from './container.ts';
 import { readImageDefaults } from './image-defaults.ts';
-import { compareDatadirs, resolveLinks } from './mounted-datadir.ts';
+import { compareDatadirs } from './mounted-datadir.ts';
 import { type RunningClient, readRunningClient } from './running-service.ts';
 import { describeClient, type ServiceClient, tryReadHostFile } from './service-client.ts';
 import { locateServiceFiles, type ServiceFiles } from './service-files.ts';

@@ -1,9 +1,10 @@
-import { existsSync, readdirSync, realpathSync } from 'node:fs';
+import { readdirSync } from 'node:fs';
 import { basename, dirname, join, relative } from 'node:path';
 import { tryOrUndefined } from '#core/errors.ts';
 import type { ComposeProject } from '#core/restore/compose-call.ts';
 import { quoteShellArg } from '#core/text/shell-quote.ts';
 import type { Asker } from '#features/restore/deployment/deployment.ts';
+import { resolveLinks } from '#io/system/links.ts';
 import type { Client } from '#protocols/ethereum/clients.ts';
 import { CLIENT_COMMANDS } from '#protocols/ethereum/restore/client-commands.ts';
 import { isWithin, type Mounts } from '#protocols/ethereum/restore/mounts.ts';
@@ -86,10 +87,6 @@ function findContainerPath(mounts: Mounts, folder: string): string | undefined {
 
   return innermost && join(innermost.target, relative(innermost.source, real));
 }
-
-/** Also for a path whose end does not exist yet. */
-export const resolveLinks = (path: string): string =>
-  existsSync(path) ? realpathSync(path) : join(resolveLinks(dirname(path)), basename(path));
 
 /** The folder of the data directory that has the blocks. */
 const getDatabaseFolder = (client: Client): string => CLIENT_COMMANDS[client].database[0]?.split('/')[0] ?? '';

@@ -3,11 +3,11 @@ import { basename, dirname, join, resolve } from 'node:path';
 import { MAX_NODE_FILE_BYTES } from '#core/chain/identity.ts';
 import { getErrorMessage, tryOrUndefined } from '#core/errors.ts';
 import { formatBytes } from '#core/text/format-bytes.ts';
+import { resolveLinks } from '#io/system/links.ts';
 import type { Client } from '#protocols/ethereum/clients.ts';
 import { deriveNodeId } from '#protocols/ethereum/nodes/node-id.ts';
 import { CLIENT_COMMANDS } from '#protocols/ethereum/restore/client-commands.ts';
 import { isWithin, type Mounts } from '#protocols/ethereum/restore/mounts.ts';
-import { resolveLinks } from './mounted-datadir.ts';
 
 // Nothing shows which files a start script has read. It can read only what its service mounts, so every small file there
 // counts, except what a program writes while it runs, and the secrets of others: a vault keeps every version.
@@ -55,7 +55,11 @@ const HOME_FILES = ['.bash_history', '.bashrc', '.profile', '.zshrc'];
 const LOGIN_PATH = /\/\.(?:aws|azure|config\/gcloud|docker\/config\.json|git-credentials|gnupg|kube|netrc|ssh)(?:\/|$)/;
 
 /** The usual names of a node's key. Other secrets, such as that for the Engine API, have the same form. */
-const KEY_NAMES = ['key', 'key.priv', 'nodekey'];
+export const KEY_NAMES = ['key', 'key.priv', 'nodekey'];
+
+/** Such as `nodekey2` and `validator-3.key`, where one folder has the keys of several nodes. */
+export const isNumberedKeyName = (name: string): boolean =>
+  /\d/.test(name) && /key|node|validator|\.priv$/i.test(name) && !/account|engine|jwt/i.test(name);
 
 const OUTPUT_NAME =
   /^(?:logs?|\.git|lost\+found|\.ledgerhold-.*|slashprotection)$|\.log(?:[.-]|$)|\.(?:lock|out|pid|swp|tmp)$|\.(?:db|sqlite3?)(?:-(?:journal|shm|wal))?$|(?:^|\.)replaced-/;
@@ -73,22 +77,33 @@ const CLIENT_OUTPUT = /^(?:history|raft-.*|quorum-raft-state|fastsync|uploads|tx
 const MAX_ENTRIES = 30;
 const MAX_INSPECTED_FILES = 2000;
 
+/** One spelling for each folder. A link to a file stays, because the node needs that name too. */
+function toCanonicalPath(path: string): string {
+  const isFolder = tryOrUndefined(() => statSync(path).isDirectory()) === true;
+  return isFolder ? resolveLinks(path) : join(resolveLinks(dirname(path)), basename(path));
+}
+
+/** Whether `path` is `entry` or lies below it, however their folders are spelled. Both are absolute. */
+export const coversPath = (entry: string, path: string): boolean =>
+  isWithin(entry, path) || isWithin(toCanonicalPath(entry), toCanonicalPath(path));
+
 /** The files of this machine that the start script of a service may need. */
 export function findMountedFiles(search: MountSearch): MountedFiles {
-  const sources = [...new Set(Object.values(search.mounts).map((source) => resolve(source)))].filter(
-    (source) => !SYSTEM_PATH.test(source),
-  );
-  const outermost = sources.filter((source) => !sources.some((other) => other !== source && isWithin(other, source)));
+  const spellings = Object.values(search.mounts).map((source) => resolve(source));
+  const sources = [...Map.groupBy(spellings, toCanonicalPath)]
+    .filter(([canonical, same]) => ![canonical, ...same].some((path) => SYSTEM_PATH.test(path)))
+    .flatMap(([, same]) => same.slice(0, 1));
+  const outermost = sources.filter((source) => !sources.some((other) => other !== source && coversPath(other, source)));
   // A folder that is left out, such as that of the config, may have another mount or the data directory in it.
   const ordered = [...outermost, ...sources.filter((source) => !outermost.includes(source))];
   const { datadir } = search;
-  if (datadir !== undefined && outermost.some((source) => isWithin(source, datadir))) ordered.push(datadir);
+  if (datadir !== undefined && outermost.some((source) => coversPath(source, datadir))) ordered.push(resolve(datadir));
 
   const paths: string[] = [];
   const leftOut = new Map<string, string>();
   for (const source of ordered) {
     let found = inspectMount(search, source);
-    const added = found.paths.filter((path) => !paths.some((earlier) => isWithin(earlier, path)));
+    const added = found.paths.filter((path) => !paths.some((earlier) => coversPath(earlier, path)));
 
     if (paths.length + added.length > MAX_ENTRIES) found = leaveOut(source, 'it has too many files');
     else paths.push(...added);
@@ -98,7 +113,8 @@ export function findMountedFiles(search: MountSearch): MountedFiles {
 }
 
 function inspectMount(search: MountSearch, source: string): Inspected {
-  const { client, datadir, keyFile, isBackedUp } = search;
+  const { client, keyFile, isBackedUp } = search;
+  const datadir = search.datadir && resolveLinks(resolve(search.datadir));
   const configFolder = resolveLinks(search.configFolder);
   const ownId = keyFile === undefined ? undefined : tryOrUndefined(() => readKeyId(keyFile));
   const databaseNames = CLIENT_COMMANDS[client].database.map((path) => path.split('/')[0]);
@@ -106,11 +122,11 @@ function inspectMount(search: MountSearch, source: string): Inspected {
 
   const inspectFolder = (folder: string, target: string): Inspected => {
     const names = readdirSync(folder).toSorted();
-    const isDatadir = folder === datadir;
+    const isDatadir = target === datadir;
     if (!isDatadir && names.some((name) => HOME_FILES.includes(name))) return refuse(folder, 'it is a home folder');
 
     const isOtherDatabase = names.some((name) => DATABASE_LOCKS.includes(name) || name === databaseNames[0]);
-    if (!isDatadir && isOtherDatabase && !holdsDatadir(folder)) return EXCLUDED;
+    if (!isDatadir && isOtherDatabase && !holdsDatadir(target)) return EXCLUDED;
 
     const parts = names.map((name) => inspect(join(folder, name)));
     const paths = parts.flatMap((part) => part.paths);
@@ -126,16 +142,20 @@ function inspectMount(search: MountSearch, source: string): Inspected {
 
   const refuse = (path: string, why: string): Inspected => (isBackedUp(path) ? EXCLUDED : leaveOut(path, why));
 
-  const isOtherKey = (path: string): boolean =>
-    ownId !== undefined && KEY_NAMES.includes(basename(path)) && (readKeyId(path) ?? ownId) !== ownId;
+  const isOtherKey = (path: string): boolean => {
+    const hasKeyName = KEY_NAMES.includes(basename(path)) || isNumberedKeyName(basename(path));
+    return ownId !== undefined && hasKeyName && (readKeyId(path) ?? ownId) !== ownId;
+  };
 
   const inspect = (path: string): Inspected => {
     const name = basename(path);
-    const isOfClient = dirname(path) === datadir && (databaseNames.includes(name) || CLIENT_OUTPUT.test(name));
+    const hasClientName = databaseNames.includes(name) || CLIENT_OUTPUT.test(name);
+    const isOfClient = hasClientName && resolveLinks(dirname(path)) === datadir;
 
     count += 1;
     if (count > MAX_INSPECTED_FILES || isOfClient || OUTPUT_NAME.test(name)) return EXCLUDED;
-    if (SHARED_FOLDER.test(path)) return refuse(path, 'other programs keep their files there');
+    if (SHARED_FOLDER.test(path) || SHARED_FOLDER.test(resolveLinks(path)))
+      return refuse(path, 'other programs keep their files there');
 
     try {
       const stats = statSync(path, { throwIfNoEntry: false });
@@ -167,7 +187,7 @@ const readKeyId = (path: string): string | undefined => deriveNodeId(readFileSyn
 
 /** The entries for `restore.files` that cover both. */
 export const mergeWithMounted = (named: readonly string[], { paths }: MountedFiles): string[] => [
-  ...named.filter((file) => !paths.some((path) => isWithin(path, file))),
+  ...named.filter((file) => !paths.some((path) => coversPath(path, file))),
   ...paths,
 ];
 

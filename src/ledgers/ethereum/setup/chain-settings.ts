@@ -1,4 +1,4 @@
-import { existsSync, statSync } from 'node:fs';
+import { existsSync, globSync, statSync } from 'node:fs';
 import { join, posix } from 'node:path';
 import { readOrElse, tryRead } from '#core/errors.ts';
 import type { ClientContainer } from '#core/restore/client-container.ts';
@@ -7,7 +7,6 @@ import type { DiscoveryContext } from '#features/setup/discover/discovery.ts';
 import type { Client } from '#protocols/ethereum/clients.ts';
 import { deriveNodeId } from '#protocols/ethereum/nodes/node-id.ts';
 import { CLIENT_COMMANDS } from '#protocols/ethereum/restore/client-commands.ts';
-import { isWithin } from '#protocols/ethereum/restore/mounts.ts';
 import {
   adviseMount,
   type ComposeModel,
@@ -20,7 +19,15 @@ import {
 } from '../restore/compose-service.ts';
 import { type ImageDefaults, readImageDefaults } from '../restore/image-defaults.ts';
 import { compareDatadirs, locateSplitDatadir } from '../restore/mounted-datadir.ts';
-import { describeLeftOut, findMountedFiles, LEFT_OUT_REMEDY, mergeWithMounted } from '../restore/mounted-files.ts';
+import {
+  coversPath,
+  describeLeftOut,
+  findMountedFiles,
+  isNumberedKeyName,
+  KEY_NAMES,
+  LEFT_OUT_REMEDY,
+  mergeWithMounted,
+} from '../restore/mounted-files.ts';
 import { readRunningClient } from '../restore/running-service.ts';
 import { readDeclaredClient, type ServiceClient, tryReadHostFile } from '../restore/service-client.ts';
 import { locateServiceFiles, mayExist, type ServiceFiles } from '../restore/service-files.ts';
@@ -109,7 +116,7 @@ function addMountedFiles(
   { datadir, keyFile, files }: ServiceFiles & { readonly datadir: string | undefined },
 ): string[] {
   const unnamed = datadir === undefined ? [] : CLIENT_COMMANDS[client].unnamedFiles.map((name) => join(datadir, name));
-  const isBackedUp = (path: string) => path === keyFile || [...files, ...unnamed].some((each) => isWithin(each, path));
+  const isBackedUp = (path: string) => [keyFile ?? [], files, unnamed].flat().some((each) => coversPath(each, path));
 
   const { configFolder = ctx.resolvePath('.') } = ctx;
   const mounted = findMountedFiles({ client, mounts, datadir, configFolder, keyFile, isBackedUp });
@@ -172,8 +179,18 @@ function locateDatadir(
 function findMountedKey({ client, id }: AnsweringNode, { mounts }: ServiceMounts): string | undefined {
   if (id === undefined) return undefined;
 
-  const names = ['', CLIENT_COMMANDS[client].nodeKey, 'nodekey', 'key', 'key.priv'];
-  const paths = Object.values(mounts).flatMap((source) => names.map((name) => join(source, name)));
+  const sources = Object.values(mounts);
+  const usualNames = ['', CLIENT_COMMANDS[client].nodeKey, ...KEY_NAMES];
+
+  // The keys of several nodes have numbers, or a folder each.
+  const listAmongOthers = (cwd: string): string[] => [
+    ...globSync('*', { cwd }).filter(isNumberedKeyName),
+    ...globSync(`*/{${KEY_NAMES.join()}}`, { cwd }),
+  ];
+  const paths = [
+    ...sources.flatMap((source) => usualNames.map((name) => join(source, name))),
+    ...sources.flatMap((source) => listAmongOthers(source).map((name) => join(source, name))),
+  ];
   return paths.filter(isSmallFile).find((path) => deriveNodeId(tryReadHostFile(path) ?? '', id) === id);
 }
 

@@ -113,7 +113,7 @@ function describeOwnFiles(service: ChainService | undefined): string[] {
   const lines = [];
   if (keyFile === undefined)
     lines.push(
-      'The blocks do not contain your node’s key. If node-1 is your validator, name its key file as `restore.keyFile`: docs/protocols/ethereum.md.',
+      'The blocks do not contain your node’s key. If node-1 is a validator, name its key file as `restore.keyFile`, or set `restore.keyKeptElsewhere: true`: docs/protocols/ethereum.md.',
     );
   if (paths.length > 0)
     lines.push(

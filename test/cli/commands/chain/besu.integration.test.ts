@@ -155,7 +155,7 @@ test('a plan names another version of Besu, and a genesis that was edited since 
   );
 });
 
-test('`doctor` warns that no backup has a validator’s key, until the config says that it is kept elsewhere', async () => {
+test('`doctor` reports that no backup has a validator’s key, until the config says that it is kept elsewhere', async () => {
   await init('qbft');
   expect((await run('doctor')).stdout).toContain('no backup has the key of node-1');
   const config = parse(readFileSync(join(cwd, 'ledgerhold.yaml'), 'utf8'));

@@ -22,7 +22,7 @@ async function checkNetwork({ answer, isReplaced = false }: Network) {
   const { origin } = site.keep(await serve(answer(url)));
   const validators = `[{ name: bank-a, rpc: '${url}' }, { name: bank-b, rpc: '${origin}' }]`;
   await site.setNodes(
-    `{ name: consortium, protocol: ethereum, client: geth, enabled: true, blocksPerFile: 4, agreement: 1, monitor: { rpc: '${url}' }, validators: ${validators} }`,
+    `{ name: consortium, protocol: ethereum, client: geth, enabled: true, blocksPerFile: 4, agreement: 1, monitor: { rpc: '${url}' }, validators: ${validators}, restore: { keyKeptElsewhere: true } }`,
   );
 
   const { exit, stdout } = await site.cli('status', '--check');

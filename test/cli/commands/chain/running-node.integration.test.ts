@@ -142,6 +142,17 @@ test('`init` and `doctor` leave out the key of another validator, and the folder
   expect((await cli('doctor', ...config)).text).toContain(otherKey);
 });
 
+test('`init` finds the node’s key among numbered ones, and lists none of the others', async () => {
+  rmSync(at('data/key'));
+  write('config/nodekey1', KEYS.fresh.text);
+  write('config/nodekey2', KEYS.own.text);
+  startBesu(['--data-path=data']);
+
+  await cli('init', url);
+
+  expect(readRestore()).toMatchObject({ keyFile: at('config/nodekey2'), files: [at('config/peers.json')] });
+});
+
 /** Backs up a node whose start script is mounted and copies the key, and loses its folders. Its recovery ends at the import. */
 async function loseNode(): Promise<() => ReturnType<typeof cli>> {
   write('config/start.sh', '#!/bin/sh\n');

@@ -28,6 +28,7 @@ const TOY_HEAD = JSON.stringify({
 const OWN = { nodeId: KEYS.own.id };
 const FRESH = { nodeId: KEYS.fresh.id };
 const FILES = { datadir: 'data', keyFile: 'secrets/key', files: ['data/keystore'] };
+const KEPT = { keyKeptElsewhere: true };
 const COPY = 'share/ledgerhold/acme/bank-b';
 
 let cwd: string;
@@ -121,7 +122,7 @@ test.each([
   expect(await backUp()).toContain('two final branches');
   const stranger = ['--vault', 'vault', '--public-key', await keys.signer.fingerprint()];
   expect(await cli('status', '--check', ...stranger)).toMatchObject(failsWith('BLOCKS_REPLACED'));
-  await configure([{}, { head }]);
+  await configure([{}, { head }], KEPT);
   await backUp();
   expect(await cli('status', '--check')).toMatchObject({ exit: 0 });
 });
@@ -141,9 +142,9 @@ test('a validator with a new key fails `status` also after a backup, until it is
   await configure([FRESH]);
   expect(await backUp()).toContain('signs no blocks');
   expect(await cli('status', '--check')).toMatchObject(failsWith('no validator any more'));
-  await configure([FRESH], FRESH);
+  await configure([FRESH], { ...FRESH, ...KEPT });
   expect(await cli('status', '--check')).toMatchObject({ exit: 0 });
-  await configure([{ nodeId: KEYS.other.id }]);
+  await configure([{ nodeId: KEYS.other.id }], KEPT);
   expect(await backUp()).not.toContain('signs no blocks');
   expect(await cli('status', '--check')).toMatchObject({ exit: 0 });
 });
@@ -277,12 +278,12 @@ test('the empty folder that Docker makes for a lost mount does not replace its b
 
 async function listOutdatedFiles(): Promise<string[]> {
   const { findings } = Object((await cli('status')).json()['assessment']);
-  return findings.flatMap(({ problem, severity, message }: Record<string, string>) =>
-    problem === 'NODE_FILES_OUTDATED' ? `${severity} ${message}` : [],
+  return findings.flatMap(({ problem, level, message }: Record<string, string>) =>
+    problem === 'NODE_FILES_OUTDATED' ? `${level} ${message}` : [],
   );
 }
 
-test('a stored folder that has outgrown the limit fails `status`, until a backup stores it again', async () => {
+test('a stored folder that has outgrown the limit notifies, until a backup stores it again', async () => {
   await configure([OWN], FILES);
   await backUp();
   await writeFile(at('data/keystore/second'), 'another wallet');
@@ -290,15 +291,9 @@ test('a stored folder that has outgrown the limit fails `status`, until a backup
   await backUp();
 
   expect(await listOutdatedFiles()).toEqual([
-    'fail chain: the backup of data/keystore is outdated: it has more than 1.0 MB',
+    'notify chain: the backup of data/keystore is outdated: it has more than 1.0 MB',
   ]);
   expect(await cli('status', '--check')).toMatchObject({ exit: 1 });
-
-  // A machine without the files knows nothing about them.
-  for (const folder of ['data', 'secrets']) await rename(at(folder), at(`${folder}.away`));
-  await backUp();
-  expect(await listOutdatedFiles()).toHaveLength(1);
-  for (const folder of ['data', 'secrets']) await rename(at(`${folder}.away`), at(folder));
 
   await rm(at('data/keystore/debug.log'));
   await backUp();
@@ -306,18 +301,84 @@ test('a stored folder that has outgrown the limit fails `status`, until a backup
   expect(await cli('status', '--check')).toMatchObject({ exit: 0 });
 });
 
-test('`status` warns if the last backup could not read a stored file, until the config drops it', async () => {
+test('`status` notifies if the last backup could not read a stored file, until the config drops it', async () => {
   await configure([OWN], FILES);
   await backUp();
   await rename(at('data/keystore'), at('data/moved'));
   await backUp();
 
   expect(await listOutdatedFiles()).toEqual([
-    'warn chain: the last backup did not store data/keystore: it cannot be read (ENOENT)',
+    'notify chain: the last backup did not store data/keystore: it cannot be read (ENOENT)',
   ]);
 
   await configure([OWN], { ...FILES, files: [] });
   expect(await listOutdatedFiles()).toEqual([]);
+});
+
+test('`status` notifies if all of a node’s files have vanished, until they are back', async () => {
+  await configure([OWN], FILES);
+  await backUp();
+  for (const folder of ['data', 'secrets']) await rename(at(folder), at(`${folder}.away`));
+  await backUp();
+
+  expect(await listOutdatedFiles()).toEqual([
+    'notify chain: the last backup did not store secrets/key: it cannot be read (ENOENT), so the node’s other files were skipped too',
+  ]);
+
+  for (const folder of ['data', 'secrets']) await rename(at(`${folder}.away`), at(folder));
+  await backUp();
+  expect(await listOutdatedFiles()).toEqual([]);
+});
+
+test('a backup on a machine that never had the node’s files neither raises nor ends their alarm', async () => {
+  await configure([OWN], FILES);
+  await backUp();
+  const config = { ...JSON.parse(await read('ledgerhold.yaml')), vault: { folder: at('vault') } };
+  await writeFile(
+    at('member/ledgerhold.yaml'),
+    JSON.stringify({ ...config, signing: { keyFile: at('signing-key.pem') } }),
+  );
+  const backUpElsewhere = () => cli('backup', '--slot', `run-${++slots}`, '--config', 'member/ledgerhold.yaml');
+
+  expect(await backUpElsewhere()).toMatchObject({ exit: 0 });
+  expect(await listOutdatedFiles()).toEqual([]);
+
+  await rm(at('secrets/key'));
+  await backUp();
+  await backUpElsewhere();
+  expect(await listOutdatedFiles()).toEqual([expect.stringMatching(/^notify .* secrets\/key/)]);
+});
+
+async function listKeyAlarms(): Promise<string[]> {
+  const { findings } = Object((await cli('status')).json()['assessment']);
+  return findings.flatMap(({ problem, level }: Record<string, string>) =>
+    problem === 'VALIDATOR_KEY_MISSING' ? level : [],
+  );
+}
+
+test('a validator whose key has no backup notifies, also while it is down, and its blocks are still backed up', async () => {
+  const stop = await configure([OWN, {}]);
+  await backUp();
+
+  expect(await listKeyAlarms()).toEqual(['notify']);
+  expect(await cli('status', '--check')).toMatchObject(failsWith('restore.keyKeptElsewhere: true'));
+  expect(await cli('doctor')).toMatchObject(failsWith('no backup has the key of bank-0'));
+
+  await stop();
+  expect(await listKeyAlarms()).toEqual(['notify']);
+});
+
+test.each([
+  ['is kept elsewhere', OWN, KEPT],
+  ['is named', OWN, FILES],
+  ['is in a stored folder', OWN, { files: ['secrets'] }],
+  ['signs no blocks', FRESH, {}],
+])('nobody is asked about a key that %s', async (_, node, restore) => {
+  await configure([node], restore);
+  await backUp();
+
+  expect(await listKeyAlarms()).toEqual([]);
+  expect(await cli('status', '--check')).toMatchObject({ exit: 0 });
 });
 
 test('an older file does not pass for the damaged newest one, and the next backup stores it again', async () => {

@@ -163,7 +163,7 @@ describe('the kinds of GoQuorum networks', () => {
   test('`doctor` and restore report a genesis file that lacks a protocol upgrade the running nodes have', async () => {
     await backUp(QBFT);
     const config = { ...QBFT, transitions: [{ block: 500, blockperiodseconds: 2 }] };
-    await configure(await startNode(chain, config));
+    await configure(await startNode(chain, config), '', 'genesis: ./genesis.json, keyKeptElsewhere: true,');
     const why = 'lacks rules that the monitor runs with: the transition at block 500';
     const doctor = await cli(['doctor']);
     expect([doctor.exit, doctor.stdout]).toEqual([2, expect.stringContaining(why)]);

@@ -112,6 +112,36 @@ test('the key of another node is left out, but neither a copy of the own key nor
   expect(find(['keys'])).toEqual({ paths: ['keys'], leftOut: [] });
 });
 
+test('the keys of other nodes are left out also under numbered names', () => {
+  const others = ['node3.key', 'nodekey2', 'validator-4'];
+  write(['keys/nodekey1']);
+  writeFileSync(at('keys/nodekey1'), KEYS.own.text);
+  for (const name of [...others, 'jwt1.key', 'accountKey1']) writeFileSync(at(`keys/${name}`), KEYS.fresh.text);
+
+  expect(find(['keys'], { keyFile: at('keys/nodekey1') })).toEqual({
+    paths: ['keys/accountKey1', 'keys/jwt1.key', 'keys/nodekey1'],
+    leftOut: others.map((name) => `keys/${name}: it is the key of another node`),
+  });
+});
+
+test.each(['node/data/', 'node/../node/data', 'link/data'])('the data directory may be spelled %s', (spelling) => {
+  write(['node/data/geth/chaindata/000001.ldb', 'node/data/history', 'node/data/keys/password']);
+  symlinkSync('node', at('link'));
+
+  expect(find(['node/data'], { datadir: `${dir}/${spelling}` }).paths).toEqual(['node/data/keys']);
+});
+
+test('a folder that is mounted under two spellings is listed once, and a link to /etc is not followed', () => {
+  write(['config/keys/password']);
+  symlinkSync('config', at('link'));
+  symlinkSync('/etc', at('system'));
+
+  expect(find(['link/keys', 'config', 'link', 'system'])).toEqual({
+    paths: ['config'],
+    leftOut: ['system: other programs keep their files there'],
+  });
+});
+
 test('an old record of what a validator has signed is never put back, and neither is a lock', () => {
   write(['beacon/slashing_protection.sqlite', 'beacon/wallet.db-wal', 'beacon/slashprotection/a1.yml']);
   write(['beacon/keystore.json.lock', 'beacon/settings.yml']);
