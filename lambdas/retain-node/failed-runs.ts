@@ -1,4 +1,4 @@
-import { ignoreError } from '#core/errors.ts';
+import { dropFailure } from '#core/errors.ts';
 import type { Leftover } from '#core/sets/leftovers.ts';
 import { type SnapshotJanitor, SnapshotsUnavailable } from '#core/snapshots/janitor.ts';
 import { getHighestQuotaPercent, isQuotaTight } from '#core/snapshots/quota.ts';
@@ -18,7 +18,7 @@ export async function addFailedRunsIfQuotaTight(
   if (failed.length === 0) return plan;
 
   // oxlint-disable-next-line ledgerhold/no-dropped-failure -- nothing is deleted early then
-  const quotas = await snapshots.fetchQuotas?.().catch(ignoreError(SnapshotsUnavailable));
+  const quotas = await snapshots.fetchQuotas?.().catch(dropFailure(SnapshotsUnavailable));
   if (quotas === undefined || !isQuotaTight(getHighestQuotaPercent(quotas))) return plan;
 
   const reason = 'its run has failed, and the snapshot quota is tight';

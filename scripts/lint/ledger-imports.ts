@@ -26,6 +26,7 @@ export const ENGINE_FILES_WITH_PROTOCOLS: readonly string[] = [
   'src/config/sections/standbys.ts',
   'src/features/backup/import/dump-files.ts',
   'src/features/restore/survey/inventories.ts',
+  'src/features/shared/advice/splice-page.ts',
   'src/features/shared/ledgers/successors.ts',
   'src/features/status/network/node-status.ts',
   'src/protocols/readers/database-reader.ts',

@@ -86,7 +86,8 @@ type ClassOf<Instance> = abstract new (...args: never[]) => Instance;
  * For `catch`: gives undefined for an error of one of these classes, and throws any other. Each class must say that
  * something is absent, as `NoSuchKey` does. For a read that may fail, see `tryRead`.
  */
-export const ignoreError: (...absent: ClassOf<Error>[]) => (error: unknown) => undefined = dropFailure;
+export const ignoreError: (...absent: ClassOf<{ readonly means: 'absent' }>[]) => (error: unknown) => undefined =
+  dropFailure;
 
 /** Like `ignoreError`, for any class. The linter demands a comment that says why the failure changes no verdict. */
 export function dropFailure(...expected: ClassOf<unknown>[]): (error: unknown) => undefined {

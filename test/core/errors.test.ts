@@ -57,6 +57,10 @@ describe('the meaning of an error', () => {
     expect(ignoreError(Gone)(new Gone('a', 'b'))).toBeUndefined();
     expect(() => ignoreError(Gone)(new Away('a', 'b'))).toThrow(Away);
     expect(dropFailure(Away, Plain)(new Away('a', 'b'))).toBeUndefined();
+    // @ts-expect-error -- a failed read is no absence
+    ignoreError(Away);
+    // @ts-expect-error -- it declares no meaning
+    ignoreError(Plain);
   });
 });
 

@@ -40,7 +40,7 @@ groups:
           alarm: IDENTITIES_MISSING
         annotations:
           summary: IDENTITIES_MISSING for {{ $labels.subject }} ({{ $labels.network }})
-          description: "the newest backup has the databases but not the node’s identities: the login failed, or the validator did not give them out"
+          description: no backup has the node’s current identities, or the key and current files of a chain’s own node
           runbook: docs/runbooks/identities-missing.md
       - alert: LedgerholdSetDamaged
         expr: max by (namespace, network, subject) (ledgerhold_alarm_raised{network!="", alarm="SET_DAMAGED"}) == 1
@@ -90,7 +90,7 @@ groups:
           alarm: DISK_TOO_FULL
         annotations:
           summary: DISK_TOO_FULL for {{ $labels.subject }} ({{ $labels.network }})
-          description: a run did not start, because the vault’s disk has no room for its backup
+          description: the vault’s disk has no room for the next three backups; if one does not fit, it is not started
           runbook: docs/runbooks/disk-too-full.md
       - alert: LedgerholdRetentionFailed
         expr: max by (namespace, network, subject) (ledgerhold_alarm_raised{network!="", alarm="RETENTION_FAILED"}) == 1
@@ -260,7 +260,7 @@ groups:
           alarm: KEY_UNCONFIRMED
         annotations:
           summary: KEY_UNCONFIRMED for {{ $labels.subject }} ({{ $labels.network }})
-          description: the recipients have changed and no key has opened a new backup, or the key that was tried does not open it
+          description: no key has opened a backup since the recipients changed, the key that was tried does not open it, or the key has no known copy
           runbook: docs/runbooks/key-unconfirmed.md
       - alert: LedgerholdDrillFailed
         expr: max by (namespace, network, subject) (ledgerhold_alarm_raised{network!="", alarm="DRILL_FAILED"}) == 1

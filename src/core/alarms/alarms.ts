@@ -136,8 +136,7 @@ export const ALARMS = {
   },
   IDENTITIES_MISSING: {
     level: 'notify',
-    means:
-      'the newest backup has the databases but not the node’s identities: the login failed, or the validator did not give them out',
+    means: 'no backup has the node’s current identities, or the key and current files of a chain’s own node',
     serve: true,
     aws: { ...newestSetRule, metric: createGaugeMetric('IdentitiesMissing') },
   },
@@ -375,7 +374,8 @@ export const ALARMS = {
   },
   KEY_UNCONFIRMED: {
     level: 'notify',
-    means: 'the recipients have changed and no key has opened a new backup, or the key that was tried does not open it',
+    means:
+      'no key has opened a backup since the recipients changed, the key that was tried does not open it, or the key has no known copy',
     serve: true,
     aws: { ...newestSetRule, metric: createGaugeMetric('KeysUnconfirmed'), each: 'network' },
   },

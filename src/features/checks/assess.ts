@@ -12,7 +12,7 @@ import {
   type Need,
   toFailFinding,
 } from '#core/checks/results.ts';
-import { getErrorMessage, ignoreError, LedgerholdError, readOrElse } from '#core/errors.ts';
+import { dropFailure, getErrorMessage, LedgerholdError, readOrElse } from '#core/errors.ts';
 import { mapConcurrent } from '#io/async/map-concurrent.ts';
 import { memoizeFirstCall } from '#io/async/memoize.ts';
 import { CheckTimedOut, withTimeLimit } from '#io/async/time-limit.ts';
@@ -206,7 +206,8 @@ export function createCheckRunner(
     const ofRetired = await runJobs(retired.jobs);
     const seconds = options.deadlineSeconds ?? VAULT_TIMEOUT_SECONDS;
     const withWaits = withTimeLimit(seconds, signal, () => addWaits(found, selected, waitPorts));
-    const results = markFailedReads([...((await withWaits.catch(ignoreError(CheckTimedOut))) ?? found), ...ofRetired], {
+    // oxlint-disable-next-line ledgerhold/no-dropped-failure -- the findings stay as they are, without their waits
+    const results = markFailedReads([...((await withWaits.catch(dropFailure(CheckTimedOut))) ?? found), ...ofRetired], {
       nodes: selected.map(({ name }) => name),
       reachable: listNodesBackedUpHere(ctx, selected, maintenance),
       isPatient: timeoutSeconds >= NODE_TIMEOUT_SECONDS,

@@ -16,8 +16,8 @@ import type { VaultReads } from './vault-reads.ts';
 export interface Check {
   readonly id: string;
   readonly title: string;
-  /** An alarm that only some of its findings raise. */
-  readonly otherAlarm?: AlarmName;
+  /** The alarms that only some of its findings raise. */
+  readonly otherAlarms?: readonly AlarmName[];
   /** It runs once for the network, but the subjects of its findings are nodes. */
   readonly reportsOnNodes?: boolean;
   run(ctx: CheckContext): Promise<readonly CheckFinding[]>;

@@ -5,7 +5,7 @@ import { Document, isMap, visit } from 'yaml';
 import * as z from 'zod';
 import { parseConfig } from '#config/parse.ts';
 import type { VaultLocation } from '#config/schema.ts';
-import { ignoreError, LedgerholdError } from '#core/errors.ts';
+import { dropFailure, LedgerholdError } from '#core/errors.ts';
 import { NetworkName } from '#core/names.ts';
 import { MAX_JSON_FILE_BYTES } from '#core/parsing/input-limits.ts';
 import { isInstallable } from '#io/postgres/packages/select.ts';
@@ -133,7 +133,7 @@ function prefixFiles(discovery: Discovery, prefix: string): Discovery {
 }
 
 const HEADER = ` Every key is explained in ${MANUAL_FOLDER}/config.md. Paths are relative to this file.
- Restart \`ledgerhold serve\` after a change. The name of the network cannot be changed after the first backup.`;
+ \`ledgerhold serve\` takes up changes by itself. The name of the network cannot be changed after the first backup.`;
 
 /** The config, with a placeholder for the recipient. Throws `ConfigInvalid` if the discovery is not a valid one. */
 export function formatConfig(
@@ -200,8 +200,8 @@ async function offerMissingPostgres(ctx: DiscoveryContext, versions: readonly nu
   const missing = absent.filter(isInstallable);
   if (missing.length === 0) return [];
   const question = `Backups and restore tests need PostgreSQL ${missing.join(', ')}. Download it? [Y/n] `;
-  // The config is written, so Ctrl-D only means no.
-  const answer = await ctx.ask?.(question).catch(ignoreError(UsageError));
+  // oxlint-disable-next-line ledgerhold/no-dropped-failure -- the config is written, so Ctrl-D only means no
+  const answer = await ctx.ask?.(question).catch(dropFailure(UsageError));
   if (answer === undefined || !/^(y|$)/i.test(answer)) return missing;
   try {
     await installPostgres(ctx, missing.map(String));

@@ -94,6 +94,7 @@ export const TakeOverJson = z.object({
       accessLogs: z.string().optional(),
       earlierKeys: Lines,
       regionInNames: z.boolean().optional(),
+      recoveryStarted: z.string().optional(),
     })
     .optional(),
 });

@@ -113,7 +113,7 @@ export async function recoverConfig(ctx: BaseContext, request: RecoverRequest): 
 
   const usableSigning = findUsableSigning(source, path);
   const needsNewKey = usableSigning === undefined && !rehearsal;
-  const config = adaptConfig(source, { usableSigning, rehearsal });
+  const config = adaptConfig(source, { usableSigning, rehearsal, now: ctx.clock.now() });
 
   const privateFiles = [
     needsNewKey && 'signing-key.pem',

@@ -1,4 +1,4 @@
-import { getErrorMessage, ignoreError } from '#core/errors.ts';
+import { dropFailure, getErrorMessage } from '#core/errors.ts';
 import type { Vault } from '#core/vault.ts';
 import { KeyFileUnusable } from '#local/keys/key-file-signer.ts';
 import { createSignedCheckpointStore } from '#local/state/checkpoint-file.ts';
@@ -19,8 +19,8 @@ export async function openCheckpointsIfOwnVault(
 ): Promise<Checkpoints | undefined> {
   if (ctx.access.vault !== undefined || ctx.access.publicKey !== undefined) return undefined;
   const config = ctx.findConfig();
-  // If the private key is lost, earlier public keys are enough to verify.
-  const signer = config && (await openSigner(config).catch(ignoreError(KeyFileUnusable)));
+  // oxlint-disable-next-line ledgerhold/no-dropped-failure -- if the private key is lost, earlier public keys are enough to verify
+  const signer = config && (await openSigner(config).catch(dropFailure(KeyFileUnusable)));
   if (config === undefined || signer === undefined) return undefined;
   // A checkpoint only saves time, so one in another state folder is not looked for.
   const store = createSignedCheckpointStore(findConfigStateFolders(config).current, vault.url, signer);

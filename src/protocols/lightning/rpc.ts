@@ -9,7 +9,7 @@ import { LightningRefuses, LightningSilent } from './errors.ts';
 import { findSocket, getDefaultSocket, type NodePlace } from './socket.ts';
 
 /** lightningd has no such method: it is older, or the method’s plugin does not run. */
-export const MethodMissing = defineError('MethodMissing', 'external', (method: string) => [
+export const MethodMissing = defineError('MethodMissing', { kind: 'external', means: 'absent' }, (method: string) => [
   `lightningd has no method ${method}`,
   'Update Core Lightning.',
 ]);

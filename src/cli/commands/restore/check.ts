@@ -1,6 +1,5 @@
 import type { Command } from 'commander';
 import { Sha256 } from '#core/names.ts';
-import { countRestoredCounterparties } from '#ledgers/canton/checks/counterparties.ts';
 import { ChainCheckJson } from '#features/restore/contracts/chain.ts';
 import { isOwnPlan, loadOwnRestore } from '#features/restore/ledgers/own-restore.ts';
 import { RestoreCheckJson, toRestoreCheckJson } from '#features/restore/run/check-json.ts';
@@ -13,6 +12,7 @@ import { checkRestoredNetwork } from '#features/restore/steps/check-restore.ts';
 import type { VaultAccess } from '#features/shared/context.ts';
 import { loadHooks } from '#features/shared/ledger-table.ts';
 import { UsageError } from '#features/shared/usage-error.ts';
+import { countRestoredCounterparties } from '#ledgers/canton/checks/counterparties.ts';
 import { createBaseContext } from '../../base-context.ts';
 import type { CliContext, CommandResult, HandlerFactory } from '../../command.ts';
 import { formatCounterparties, formatRestoreCheck } from '../../render/restore/check.ts';

@@ -5,7 +5,7 @@ import { hostname } from 'node:os';
 import { dirname, join } from 'node:path';
 import { Readable } from 'node:stream';
 import { type FileContents, formatNodeId, MAX_NODE_FILE_BYTES, type StoredNodeFile } from '#core/chain/identity.ts';
-import { defineError, ignoreError, LedgerholdError, readOrElse } from '#core/errors.ts';
+import { defineError, dropFailure, LedgerholdError, readOrElse } from '#core/errors.ts';
 import type { ByteFilter } from '#core/ports.ts';
 import { decodeText } from '#core/text/decode-text.ts';
 import { formatBytes } from '#core/text/format-bytes.ts';
@@ -37,7 +37,8 @@ export async function storeNodeFilesOrWarn(ctx: LoadedConfig, chain: EthereumNod
   if (paths.length === 0) return;
 
   const problems = await storeEach(ctx, chain, paths, ports);
-  const present = await Promise.all(paths.map((path) => isPresent(ctx.path(path)).catch(ignoreError(FileUnreadable))));
+  // oxlint-disable-next-line ledgerhold/no-dropped-failure -- an unreadable file is not missing, and `problems` names it
+  const present = await Promise.all(paths.map((path) => isPresent(ctx.path(path)).catch(dropFailure(FileUnreadable))));
   const hasAnyFile = present.some((each) => each !== false);
 
   await readOrElse(

@@ -27,7 +27,7 @@ export const chainsCheck: Check = {
   id: 'chains',
   title: 'chains',
   // The running chain shows replaced blocks before a run records them.
-  otherAlarm: 'BLOCKS_REPLACED',
+  otherAlarms: ['BLOCKS_REPLACED', 'IDENTITIES_MISSING'],
   run: async (ctx) => (await Array.fromAsync(ctx.chains, (node) => checkChain(ctx, node))).flat(),
 };
 

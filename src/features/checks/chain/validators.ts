@@ -35,7 +35,7 @@ import { askInTime } from './node-answers.ts';
 export const validatorsCheck: Check = {
   id: 'validators',
   title: 'validators',
-  otherAlarm: 'BLOCKS_REPLACED',
+  otherAlarms: ['BLOCKS_REPLACED', 'IDENTITIES_MISSING'],
   run: async (ctx) => (await Promise.all(ctx.chains.map((chain) => checkValidators(ctx, chain)))).flat(),
 };
 

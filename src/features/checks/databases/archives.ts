@@ -37,7 +37,7 @@ import type { Check, CheckContext } from '../check.ts';
 export const archivesCheck: Check = {
   id: 'archives',
   title: 'archived logs',
-  otherAlarm: 'ARCHIVE_STALLED',
+  otherAlarms: ['ARCHIVE_STALLED'],
   run: async (ctx) => {
     const findings: CheckFinding[] = [];
     const seen = new Set<string>();

@@ -30,7 +30,7 @@ export const positionsCheck: Check = {
   id: 'positions',
   title: 'fork check',
   reportsOnNodes: true,
-  otherAlarm: 'ORDER_VIOLATED',
+  otherAlarms: ['ORDER_VIOLATED'],
   run: async (ctx) => {
     const live = await ctx.readLivePositions();
     const errors = await ctx.readPositionErrors();

@@ -32,7 +32,7 @@ import { checkIdentityHasCopy } from './identity-copy.ts';
 export const signingCheck: Check = {
   id: 'signing',
   title: 'signing key',
-  otherAlarm: 'KEY_UNCONFIRMED',
+  otherAlarms: ['KEY_UNCONFIRMED'],
   run: async (ctx) => [
     await checkSigningKey(ctx),
     ...(await checkUnlessUnread('whether the decryption key has a copy', () => checkIdentityHasCopy(ctx))),

@@ -1,6 +1,6 @@
 import { isSetNode } from '#config/order.ts';
 import { type CheckFinding, toUnreadDatabaseFinding, toUnreadFinding } from '#core/checks/results.ts';
-import { ignoreError, LedgerholdError, readOrElse, tryRead } from '#core/errors.ts';
+import { dropFailure, LedgerholdError, readOrElse, tryRead } from '#core/errors.ts';
 import { COMMITTING_ROLE, type Commitments } from '#core/sets/commitments.ts';
 import { type LedgerCopy } from '#core/sets/ledger-copies.ts';
 import { createCache } from '#io/async/cache.ts';
@@ -134,7 +134,8 @@ async function readLiveCopies(ctx: Context, node: SetNode, timeoutSeconds: numbe
   const seconds = Math.min(timeoutSeconds, COPIES_TIMEOUT_SECONDS);
   const now = () => ctx.clock.now();
   const askNode = async (signal: AbortSignal) => ledger.readCopies?.(node, createNodePorts(ctx, now, signal), others);
-  const ignoreSilence = ignoreError(...(ledger.silenceErrors ?? []));
+  // oxlint-disable-next-line ledgerhold/no-dropped-failure -- what its backup has noted stands in
+  const ignoreSilence = dropFailure(...(ledger.silenceErrors ?? []));
 
   const reading = tryRead(() => ignoreAbsentNode(withTimeLimit(seconds, ctx.signal, askNode)).catch(ignoreSilence));
   const named = reading.then((read) => (read.failure === undefined ? read.value : undefined) ?? []);

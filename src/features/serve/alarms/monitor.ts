@@ -131,7 +131,7 @@ function couldNotCheck(
     if (subject === undefined) return false;
     const checks = ALARM_CHECKS.filter((check) => check.id === id);
     const isAboutNode = subject === node || checks.some(({ reportsOnNodes }) => reportsOnNodes);
-    const raisesAlarm = checks.some((check) => check.alarm === alarm || check.otherAlarm === alarm);
+    const raisesAlarm = checks.some((check) => check.alarm === alarm || check.otherAlarms?.includes(alarm));
     return isAboutNode && (raisesAlarm || occurrences.split(', ').includes(id));
   });
 }

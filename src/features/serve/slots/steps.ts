@@ -5,7 +5,7 @@ import type { EthereumNode } from '#config/nodes.ts';
 import { isChainNode } from '#config/order.ts';
 import { findOpenMaintenance } from '#core/alarms/maintenance.ts';
 import { hasReachedFilesPerRunLimit } from '#core/chain/chain.ts';
-import { ignoreError } from '#core/errors.ts';
+import { dropFailure } from '#core/errors.ts';
 import { formatSetId, Slot } from '#core/names.ts';
 import { getIdentitiesState } from '#core/sets/absent-identities.ts';
 import type { ExtraCause } from '#core/sets/extra-backup.ts';
@@ -77,7 +77,8 @@ export async function createSlotSteps(base: ServeContext, tests: RestoreTests): 
         chain === undefined
           ? runScheduledSetBackup(ctx, name, slot, signal, extra)
           : backUpWholeChain(ctx, chain, slot, signal);
-      const run = await backUpInFreeSlot(due, backUp, () => isSealed(name, due)).catch(ignoreError(SlotRunning));
+      // oxlint-disable-next-line ledgerhold/no-dropped-failure -- the outcome is `running`
+      const run = await backUpInFreeSlot(due, backUp, () => isSealed(name, due)).catch(dropFailure(SlotRunning));
       if (run === undefined) return { outcome: 'running' };
       if (run.outcome !== 'sealed') return run;
       await oneAtATime(() => storeConfigOrWarn(ctx));

@@ -1,5 +1,5 @@
 import { isSetNode } from '#config/order.ts';
-import { ignoreError } from '#core/errors.ts';
+import { dropFailure } from '#core/errors.ts';
 import { defineCaptureFailure } from '#core/sets/receipts.ts';
 import type { StopRisk } from '#features/backup/ledger.ts';
 import { openDatabase, type ReaderContext } from '#features/shared/databases/database-readers.ts';
@@ -42,7 +42,8 @@ async function findUnstoppableComponent(ctx: ReaderContext, started: PreparedNod
   const readNotes = async (component: string) =>
     (await openDatabase(ctx, prepared, component)
       .readNotes()
-      .catch(ignoreError(DatabaseUnseen))
+      // oxlint-disable-next-line ledgerhold/no-dropped-failure -- a database in RDS may have no login
+      .catch(dropFailure(DatabaseUnseen))
       .catch(ignoreAbsentDatabase)) ?? {};
 
   for (const { sequencer, orderer } of listOrdererPairs(prepared.components)) {
