@@ -31,7 +31,7 @@ interface Adaptation {
   /** The result of `findUsableSigning`. Without it, the config names a new key file. */
   readonly usableSigning: Draft['signing'] | undefined;
   readonly rehearsal: boolean;
-  readonly now?: Date;
+  readonly now: Date;
 }
 
 const NEW_SIGNING: Draft['signing'] = { keyFile: './signing-key.pem' };
@@ -56,7 +56,7 @@ export function listEarlierFingerprints({ draft, publicKeys }: FoundConfig): str
 }
 
 /** The config for this machine. Its first vault is the one in which the draft was found. */
-export function adaptConfig(found: FoundConfig, { usableSigning, rehearsal, now = new Date() }: Adaptation): Draft {
+export function adaptConfig(found: FoundConfig, { usableSigning, rehearsal, now }: Adaptation): Draft {
   const { isSecondVault, moved, asOf } = found;
   const { secondVault, retention, ...rest } = found.draft;
   const { earlier: _, ...signing } = usableSigning ?? NEW_SIGNING;

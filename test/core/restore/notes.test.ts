@@ -111,7 +111,6 @@ const RELEASED: readonly Row[] = [
     'bank/app',
   ),
   pin('seen databases db', '["a","b"]', databases.SEEN_NEIGHBORS, ['a', 'b'], 'db'),
-  pin('confirmed as converted plan', 'yes', databases.CONFIRMED_AS_CONVERTED, true),
   pin('accepted databases db', '["a"]', databases.ACCEPTED_NEIGHBORS, ['a'], 'db'),
   pin('restored databases db', '[]', databases.RESTORED_NEIGHBORS, [], 'db'),
   pin('stopped bank', '1798632000000', databases.STOPPED_AT_MS, 1_798_632_000_000, 'bank'),

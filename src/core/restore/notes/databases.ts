@@ -22,9 +22,6 @@ export const SEEN_NEIGHBORS = defineNoteFamily('seen databases ', NAMES);
 /** By server: the other databases whose loss a person has accepted. */
 export const ACCEPTED_NEIGHBORS = defineNoteFamily('accepted databases ', NAMES);
 
-/** The plan that a person has confirmed was of 0.12.0, and the run has replaced it since. */
-export const CONFIRMED_AS_CONVERTED = defineNote('confirmed as converted plan', FLAG);
-
 /** By server: the other databases that it has after the restore. */
 export const RESTORED_NEIGHBORS = defineNoteFamily('restored databases ', NAMES);
 

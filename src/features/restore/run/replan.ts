@@ -5,13 +5,7 @@ import { basename, dirname, join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { closeOpenStep } from '#core/restore/checkpoint.ts';
 import { listPartsOfAnyPlan } from '#core/restore/database-plan.ts';
-import {
-  CONFIRMED_AS_CONVERTED,
-  POINTS_CHOSEN,
-  POINTS_REVIEWED,
-  RENAMING,
-  UNUSED_COPY,
-} from '#core/restore/notes/databases.ts';
+import { POINTS_CHOSEN, POINTS_REVIEWED, RENAMING, UNUSED_COPY } from '#core/restore/notes/databases.ts';
 import { openNotes, type RunNotes } from '#core/restore/notes/notes.ts';
 import type { RestorePlan } from '#core/restore/plan.ts';
 import { PointChoice } from '#core/restore/point-choice.ts';
@@ -72,7 +66,6 @@ export async function replacePlan(
   const discarded = discardsCopies ? nodePlans : [];
   const replacement = await recordNextPlan(ctx, run, next, async (notes) => {
     updateNotes(notes);
-    if (nodePlans.some(({ isConverted }) => isConverted)) notes.set(CONFIRMED_AS_CONVERTED, true);
     await noteUnusedCopies(ctx, discarded, notes);
   });
   for (const each of discarded) await recordUnused(ctx, each);

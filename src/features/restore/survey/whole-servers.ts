@@ -1,4 +1,4 @@
-import { CONFIRMED_AS_CONVERTED, RENAMING } from '#core/restore/notes/databases.ts';
+import { RENAMING } from '#core/restore/notes/databases.ts';
 import type { RunNotes } from '#core/restore/notes/notes.ts';
 import type { RestorePlan } from '#core/restore/plan.ts';
 import { listRdsTargets, type RdsTarget } from '#core/restore/rds.ts';
@@ -74,9 +74,7 @@ async function queryBeforeSwap(ctx: Context, server: RenamedServer, notes: RunNo
   if (names.length > 0) return { names };
   if (copy.isAbsent === true) return old;
 
-  // A run that an earlier release has planned goes on as it was confirmed, and that plan states the loss.
   const isUnlisted = holder === 'old' && old.unknown !== undefined && copy.unknown !== undefined;
-  const isConfirmed = server.plan.isConverted === true || notes.has(CONFIRMED_AS_CONVERTED);
-  if (isUnlisted && !isConfirmed) return { ...copy, isCopyUnlisted: true };
+  if (isUnlisted) return { ...copy, isCopyUnlisted: true };
   return holder === 'none' || copy.unknown !== undefined ? copy : old;
 }
