@@ -3,8 +3,8 @@ import { afterEach, beforeEach, expect, test } from '@jest/globals';
 import { DAY_MS } from '#core/time/day.ts';
 import { assessNetwork } from '#features/checks/assess.ts';
 import { generateAgeIdentity } from '#io/crypto/age.ts';
-import { openFakeSite, type Site } from '#test/support/checks/site.ts';
-import { readTestTime } from '#test/support/clock.ts';
+import { openFakeSite, type Site } from '../../support/checks/site.ts';
+import { readTestTime } from '../../support/clock.ts';
 
 const { identity, recipient } = await generateAgeIdentity();
 let site: Site;

@@ -4,10 +4,10 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
 import { generateAgeIdentity } from '#io/crypto/age.ts';
-import { startFakeEthereumNode } from '#test/fakes/chain/ethereum-node.ts';
-import { buildValidatorBlocks } from '#test/support/chain/validators.ts';
-import { runCli } from '#test/support/cli/cli.ts';
-import '#test/support/no-pauses.ts';
+import { startFakeEthereumNode } from '../../fakes/chain/ethereum-node.ts';
+import { buildValidatorBlocks } from '../../support/chain/validators.ts';
+import { runCli } from '../../support/cli/cli.ts';
+import '../../support/no-pauses.ts';
 
 const blocks = await buildValidatorBlocks();
 

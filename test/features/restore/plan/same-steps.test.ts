@@ -23,7 +23,7 @@ const RELEASED: { notes: string[]; after: Record<'canton' | 'splice', string[]> 
   readFileSync(join(import.meta.dirname, '../../../fixtures/restore/release-0.12.0.json'), 'utf8'),
 );
 
-// The worlds of the other ledgers replace other modules, so each has a file `same-steps-*` of its own.
+// The worlds of the other ledgers replace other modules, so each has a `same-steps` test in its own folder.
 test.each<[string, () => Promise<CantonWorld>]>([
   ...Object.entries(WORLDS),
   ['failover', () => FailoverWorld.create()],
