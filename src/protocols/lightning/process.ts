@@ -1,4 +1,5 @@
 import { readdirSync, readFileSync, statSync } from 'node:fs';
+import { basename } from 'node:path';
 import { tryOrUndefined } from '#core/errors.ts';
 
 export interface LightningdProcess {
@@ -25,6 +26,9 @@ export function findLightningdProcess(folder: string): LightningdProcess | undef
     // A process that has ended has no command line.
     const [program = '', ...args] = read('cmdline').split('\0');
     if (program === '') continue;
+
+    // A script such as `lightningd-start.sh` has such a name too, but its program is an interpreter.
+    if (read('comm') !== 'lightningd\n' && !basename(program).startsWith('lightningd')) continue;
 
     const cwd = tryStat(`/proc/${pid}/cwd`);
     if (cwd?.dev === wanted.dev && cwd.ino === wanted.ino) return { pid, args };

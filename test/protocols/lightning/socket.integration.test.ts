@@ -78,3 +78,21 @@ test.each([
     expect(await findSocket({ folder })).toMatchObject({ state: 'stopped' });
   },
 );
+
+(process.platform === 'linux' ? test : test.skip).each([
+  ['a start script', 'lightningd-start.sh', 'stopped'],
+  ['a program with its version in its name', 'lightningd-26.12', 'unknown'],
+])('with %s in the folder, named %s, the node is %s', async (_, name, state) => {
+  const program = join(base, name);
+  if (name.endsWith('.sh')) writeFileSync(program, '#!/bin/sh\necho; read line\n', { mode: 0o755 });
+  else symlinkSync('/bin/sh', program);
+  const child = spawn(program, ['-c', 'echo; read line'], { cwd: folder });
+  await once(child.stdout, 'data');
+
+  try {
+    expect(await findSocket({ folder })).toMatchObject({ state });
+  } finally {
+    child.stdin.end();
+    await once(child, 'exit');
+  }
+});
