@@ -9,9 +9,12 @@ const TYPES_WITH_OWN_SPACE = /^(ext[234]|xfs|f2fs|tmpfs|ntfs3?|fuseblk|nfs4?|cif
 /** Folders that are no node's data. */
 const IGNORED_FOLDERS = ['lost+found', '.ledgerhold', '.git', '.snapshot'];
 
+/** Files of the databases that have no subfolder: Besu's RocksDB, and the SQLite of lightningd. */
+const DATABASE_FILE = /^CURRENT$|\.sqlite3$/;
+
 /**
  * Whether no node can have its data on the disk of `folder`: a whole file system is mounted there, and it has no other
- * tree of folders. False if that is not known.
+ * tree of folders, and no database. False if that is not known.
  */
 export const hasOwnDisk = (folder: string): Promise<boolean> =>
   resolveRealPath(folder)
@@ -24,9 +27,14 @@ async function isAloneUpToMountPoint(path: string): Promise<boolean> {
   if (parent === path || !(await isSameFileSystem(path, parent))) return isWholeFileSystem(path);
 
   const others = (await listFolders(parent)).filter((name) => name !== basename(path));
-  for (const name of others) if ((await listFolders(join(parent, name))).length > 0) return false;
+  for (const name of others) if (await mayHaveNodeData(join(parent, name))) return false;
 
   return isAloneUpToMountPoint(parent);
+}
+
+async function mayHaveNodeData(folder: string): Promise<boolean> {
+  if ((await listFolders(folder)).length > 0) return true;
+  return (await readdir(folder)).some((name) => DATABASE_FILE.test(name));
 }
 
 async function listFolders(path: string): Promise<string[]> {

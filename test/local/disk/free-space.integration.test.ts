@@ -93,6 +93,18 @@ describeWithMount('the space that backups leave to a node', () => {
       expect(written.size).toBe(15 * MIB);
     }));
 
+  test.each([
+    ['database', 'CURRENT'],
+    ['bitcoin', 'lightningd.sqlite3'],
+  ])('a disk that is a node’s data directory, with %s/%s, is not the vault’s own', (folder, file) =>
+    withDisk('vault alone', async (disk) => {
+      await mkdir(join(disk, folder));
+      await writeFile(join(disk, folder, file), '');
+
+      expect(await hasOwnDisk(join(disk, 'vault'))).toBe(false);
+    }),
+  );
+
   test('a folder that is mounted as a container’s volume has no disk of its own', () =>
     withDisk('node', async (disk, outside) => {
       const folder = join(disk, 'vault');
