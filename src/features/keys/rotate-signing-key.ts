@@ -1,10 +1,12 @@
+import { existsSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
-import { relative } from 'node:path';
+import { basename, dirname, relative } from 'node:path';
 import * as z from 'zod';
 import { getErrorCode } from '#core/errors.ts';
 import type { Signer } from '#core/ports.ts';
 import type { Vault } from '#core/vault.ts';
 import { getWriteRemedy } from '#io/system/file-errors.ts';
+import { wouldGitAdd } from '#io/system/git.ts';
 import { createFile } from '#io/system/replace-file.ts';
 import { createKeyFileSigner, generateSigningKeyFile, KeyFileUnusable } from '#local/keys/key-file-signer.ts';
 import { initOrAssertVaultNetwork } from '#vault/logs/format.ts';
@@ -76,6 +78,12 @@ async function openOrCreateNextKey(
   }
   const file =
     keyFile === undefined ? path(getNextKeyFileName(signing.keyFile ?? 'signing-key.pem')) : resolvePath(keyFile);
+  if (!existsSync(file) && (await wouldGitAdd(dirname(file), basename(file))))
+    throw new UsageError(
+      `\`git add\` would take the new private key ${file}`,
+      'Add it to `.gitignore`, or name a file outside the repository with --key-file. Nothing was changed.',
+    );
+
   await generateSigningKeyFile(file).catch((error: unknown) => {
     if (!(error instanceof KeyFileUnusable)) throw error;
     if (getErrorCode(error.cause) === 'EEXIST') return;

@@ -125,3 +125,13 @@ test('a vault that is the config’s folder behind a link is refused', async () 
     stdout: expect.stringContaining('inside the vault'),
   });
 });
+
+test('`keys rotate` writes no private key that git would take', async () => {
+  await initChain();
+
+  expect(await cli('ops', 'keys', 'rotate', '--key-file', 'next.pem')).toMatchObject({ exit: 2 });
+  expect(existsSync(at('ops/next.pem'))).toBe(false);
+
+  expect(await cli('ops', 'keys', 'rotate')).toMatchObject({ exit: 0 });
+  expect(addAll()).not.toContain('ops/signing-key-2.pem');
+});
