@@ -41,8 +41,8 @@ export async function assertWhollySaved(running: Context, text: string): Promise
   if (writer !== undefined)
     throw new UsageError(`process ${writer} is still writing it`, 'Let that process finish, or save the file again.');
 
-  const { configText: before } = running;
-  if (text.length < before.length && before.endsWith('\n') && !text.endsWith('\n'))
+  // A file that has grown can be cut off too, and so lose its last nodes.
+  if (running.configText.endsWith('\n') && !text.endsWith('\n'))
     throw new UsageError(
       'it ends in the middle of a line, so it may be cut off',
       'Check that the file is whole, and end it with a line break.',

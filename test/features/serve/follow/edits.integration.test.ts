@@ -80,6 +80,15 @@ test('a valid file that is cut off within a line is never taken up', async () =>
   expect(getRefusal()?.message).toContain('cut off');
 });
 
+test('a file that has grown is not taken up either if it is cut off within a line', async () => {
+  const ctx = await load();
+  const { follow, getRefusal } = watch(ctx);
+
+  await save(`${ctx.configText}# The validator of the sec`);
+  expect(await follow(300)).toBeUndefined();
+  expect(getRefusal()?.message).toContain('cut off');
+});
+
 (existsSync('/proc/self/fd') ? test : test.skip)('a file is not taken up while its writer has stalled', async () => {
   const ctx = await load();
   const { follow, getRefusal } = watch(ctx);
