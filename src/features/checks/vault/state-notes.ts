@@ -45,7 +45,10 @@ async function checkConfigOfService(
   nodes: readonly { readonly name: string }[],
 ): Promise<CheckFinding[]> {
   const { hasChanged = false, refusal, notices = [] } = (await readConfigState(ctx)) ?? {};
-  const findings = notices.filter(({ node }) => nodes.some(({ name }) => name === node)).map(toNoticeFinding);
+
+  // `serve` checks only the nodes that it backs up, but the day of a retired node also needs its notification.
+  const isShown = ({ node }: PolicyNotice) => ctx.follower !== undefined || nodes.some(({ name }) => name === node);
+  const findings = notices.filter(isShown).map(toNoticeFinding);
 
   if (refusal !== undefined) {
     const text = `\`ledgerhold serve\` backs up by its earlier config and deletes nothing, because it cannot take up the edited one: ${refusal.message}`;

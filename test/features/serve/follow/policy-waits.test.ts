@@ -1,5 +1,6 @@
 import { expect, test } from '@jest/globals';
 import { formatNoticeId } from '#core/retention/config-change.ts';
+import { checkStateNotes } from '#features/checks/vault/state-notes.ts';
 import { applyNodeRetention } from '#features/prune/retention.ts';
 import { createAlarmBoard } from '#features/serve/alarms/alarm-board.ts';
 import { createPolicyWaits } from '#features/serve/follow/policy-waits.ts';
@@ -39,7 +40,7 @@ async function editPolicy(before: string, after: string) {
     await waits.advance(ctx, alarms);
     return site.listStored();
   };
-  return { waits, receiver, passAt };
+  return { ctx, waits, receiver, passAt };
 }
 
 test('recent backups wait for a day, and long-term backups still wait for their week', async () => {
@@ -60,6 +61,13 @@ test('the day begins only when a receiver has the notification', async () => {
 
   expect(await passAt('2026-12-04T10:00Z')).toEqual([1, 2, 3, 4]);
   expect(await passAt('2026-12-05T10:00Z')).toEqual([4]);
+});
+
+test('`serve` notifies of the wait also for a node that it no longer backs up', async () => {
+  const { ctx, passAt } = await editPolicy('keepLast: 4', 'keepLast: 1');
+  await passAt('2026-12-03T09:00Z');
+
+  expect(await checkStateNotes(ctx, [])).toMatchObject([{ subject: NODE, alarm: 'POLICY_SHORTENED' }]);
 });
 
 test('another policy that drops no backup notifies nobody', async () => {
