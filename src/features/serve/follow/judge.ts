@@ -58,7 +58,12 @@ export async function assertUsable(running: Context, next: Context): Promise<voi
   await assertNewFoldersUsable(running, next);
   await readConfigPublicKeys(next, await openSigner(next));
   await openEncryption(next);
-  await listServedNodes({ ...next, vault: await next.openVault(), report: () => {} });
+
+  await listServedNodes({ ...next, vault: await next.openVault(), report: () => {} }).catch((cause: unknown) => {
+    if (!(cause instanceof UsageError) || omitOtherNodes(next.config).nodes.length > 0) throw cause;
+    const remedy = 'To end the backups on this machine, stop `serve`. Otherwise, change the config back.';
+    throw new UsageError(cause.message, remedy, { cause });
+  });
 }
 
 function assertSameVaults(running: LoadedConfig, next: LoadedConfig): void {

@@ -150,6 +150,15 @@ test.each([
   expect([await follow(2), getRefusal()]).toEqual([undefined, undefined]);
 });
 
+test('a config without an enabled node is refused, with the advice to stop `serve`', async () => {
+  const ctx = await load();
+  const { follow, getRefusal } = watch(ctx);
+
+  await save(ctx.configText.replace('every: 4 hours', 'every: 4 hours, enabled: false'));
+  expect(await follow(20)).toBeUndefined();
+  expect(getRefusal()?.remedy).toContain('stop `serve`');
+});
+
 test('a config is taken up once the file of its new secret is written', async () => {
   const ctx = await load();
   const { follow, getRefusal } = watch(ctx);
