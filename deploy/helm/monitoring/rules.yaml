@@ -120,7 +120,7 @@ groups:
           alarm: POLICY_SHORTENED
         annotations:
           summary: POLICY_SHORTENED for {{ $labels.subject }} ({{ $labels.network }})
-          description: a change of settings drops backups that were kept for the long term; after a week, they expire
+          description: a change of settings drops backups; they expire after a day, or after a week if kept for the long term
           runbook: docs/runbooks/policy-shortened.md
       - alert: LedgerholdReadBackOverdue
         expr: max by (namespace, network, subject) (ledgerhold_alarm_raised{network!="", alarm="READ_BACK_OVERDUE"}) == 1

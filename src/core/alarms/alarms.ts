@@ -194,7 +194,7 @@ export const ALARMS = {
   },
   POLICY_SHORTENED: {
     level: 'notify',
-    means: 'a change of settings drops backups that were kept for the long term; after a week, they expire',
+    means: 'a change of settings drops backups; they expire after a day, or after a week if kept for the long term',
     serve: true,
     aws: { ...eventCountRule, metric: createGaugeMetric('PolicyWaits'), each: 'network', periodSeconds: 3600 },
   },

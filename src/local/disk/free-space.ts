@@ -77,6 +77,6 @@ export async function assertSpaceForNextSet(folder: string, lastSetBytes: number
 
   throw new DiskTooFull(
     `the disk of ${folder} has ${formatBytes(free)} free; the next backup will need about ${formatBytes(needed)}${describeHeadroom(headroom)}`,
-    'Free space there, shorten `retention`, or move the vault to a larger disk.',
+    'Free space there, shorten `retention` and run `ledgerhold prune`, or move the vault to a larger disk.',
   );
 }
