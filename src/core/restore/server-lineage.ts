@@ -72,7 +72,8 @@ export function isFilledByRestore(
 ): boolean {
   const since = Math.max(Date.parse(backup.sealedAt), getCreationTime(server));
   return restores.some(({ at, to, undone }) => {
-    const isInLog = to !== undefined || at <= logEnd;
+    // A restore to a time before this server existed has replayed the log of another.
+    const isInLog = to === undefined ? at <= logEnd : to > getCreationTime(server);
     return undone === undefined && at >= since && isInLog;
   });
 }

@@ -48,6 +48,7 @@ test.each([
   ['that was undone', { at: LATER + HOUR, undone: LATER + 2 * HOUR }, false],
   ['that the log does not reach', { at: LATER + 4 * HOUR }, false],
   ['from that log itself', { at: LATER + 4 * HOUR, to: LATER + 3 * HOUR }, true],
+  ['from the log of the server before it', { at: LATER + 4 * HOUR, to: LATER - HOUR }, false],
 ])('a restore %s decides whether a new server’s log counts', (_, restore, isFilled) => {
   const restores = [{ set: 'bank/1', ...restore }];
   expect(isFilledByRestore(buildServer(LATER), LATER + 3 * HOUR, MARKED, restores)).toBe(isFilled);
