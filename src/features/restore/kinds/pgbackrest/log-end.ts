@@ -1,4 +1,4 @@
-import { isBackupOfServer, SYSTEM_ID_NOTE } from '#core/restore/server-lineage.ts';
+import { isBackupOfServer, SYSTEM_ID_NOTE, WAL_SEGMENT_NOTE } from '#core/restore/server-lineage.ts';
 import { queryServerMark } from '#io/postgres/wal/server-mark.ts';
 import { findBackupAhead } from '#vault/sets/backup-ahead.ts';
 import type { Inspection, RunState } from '../../contracts/recovery.ts';
@@ -6,6 +6,8 @@ import { assertNotBehindBackup } from '../../shared/fallen-log.ts';
 import { readOrWarn } from '../../shared/unread.ts';
 import type { ConfiguredPart } from '../../survey/parts.ts';
 import { readLiveDatabase } from '../../survey/survivors.ts';
+import { findPgBackRestConfig } from './plan/servers.ts';
+import { readSoundArchive } from './plan/sound-archive.ts';
 
 /**
  * A log ends as its server is now, so a server that still runs shows before the stop whether that end is behind a backup.
@@ -23,9 +25,17 @@ export async function inspectLogEnds(run: RunState, parts: readonly ConfiguredPa
     const ahead = await findBackupAhead(await ctx.openVault(), state);
     if (ahead === undefined) continue;
 
+    const server = findPgBackRestConfig(part.config.components, part.component);
+    const archive =
+      server && (await readOrWarn(ctx, `the log of ${part.id}`, () => readSoundArchive(ctx, part.node, server)));
+
     // The log of a replaced server does not have what was loaded into its successor.
     const readMark = () => queryServerMark(source, { environment: ctx.childEnv });
-    const present = (await readOrWarn(ctx, `the server of ${part.id}`, readMark))?.[SYSTEM_ID_NOTE];
+    const mark = await readOrWarn(ctx, `the server of ${part.id}`, readMark);
+    // A server whose files went back, as with a disk snapshot, is behind its own log.
+    if (archive !== undefined && (mark?.[WAL_SEGMENT_NOTE] ?? '') < archive.newest) continue;
+
+    const present = mark?.[SYSTEM_ID_NOTE];
     if (present !== undefined && isBackupOfServer(Number(present), ahead.backup, part.component))
       await assertNotBehindBackup(run, state, 'before-stop');
   }
