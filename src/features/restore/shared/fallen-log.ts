@@ -1,7 +1,11 @@
 import { formatIsoSeconds, formatSetId } from '#core/names.ts';
-import { formatPositionDrop } from '#core/sets/rollback.ts';
+import type { Reading } from '#core/sets/positions.ts';
+import { formatPositionDrop, hasMigrated } from '#core/sets/rollback.ts';
 import { type BackupAhead, findBackupAhead, type LoggedState } from '#vault/sets/backup-ahead.ts';
+import { readPositions } from '#vault/sets/rollbacks.ts';
 import type { RunState } from '../contracts/recovery.ts';
+import { listConfiguredDatabasesWithInvariants } from '../survey/parts.ts';
+import { readLiveDatabase } from '../survey/survivors.ts';
 import { isOverruled } from './confirmations.ts';
 import { ConditionFailed } from './run-errors.ts';
 
@@ -12,9 +16,11 @@ export async function assertNotBehindBackup(
   run: RunState,
   state: LoggedState,
   moment: 'before-stop' | 'after-replay',
+  readComponent = (component: string) => readLiveComponent(run, `${state.node}/${component}`),
 ): Promise<void> {
   const ahead = await findBackupAhead(await run.ctx.openVault(), state);
-  if (ahead === undefined || isOverruled(run, `identity-${state.node}`, 'behind')) return;
+  if (ahead === undefined || (await hasNodeMigrated(run, ahead, readComponent))) return;
+  if (isOverruled(run, `identity-${state.node}`, 'behind')) return;
 
   const { backup, drops } = ahead;
   const id = formatSetId(backup.node, backup.seq);
@@ -26,6 +32,22 @@ export async function assertNotBehindBackup(
     },
     `it is behind ${id}: ${drops.map(formatPositionDrop).join(', ')}`,
   );
+}
+
+/** A migration starts a participant's offsets again, but only its app has the migration's number. */
+async function hasNodeMigrated(
+  { ctx }: RunState,
+  { backup }: BackupAhead,
+  readComponent: (component: string) => Promise<Reading | undefined>,
+): Promise<boolean> {
+  for (const { component, reading } of await readPositions(await ctx.openVault(), backup.components))
+    if (reading.migration !== undefined && hasMigrated(reading, await readComponent(component))) return true;
+  return false;
+}
+
+async function readLiveComponent({ ctx }: RunState, id: string): Promise<Reading | undefined> {
+  const part = listConfiguredDatabasesWithInvariants(ctx).find((each) => each.id === id);
+  return part && (await readLiveDatabase(ctx, part))?.reading;
 }
 
 /** The first whole second after the backup. */

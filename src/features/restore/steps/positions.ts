@@ -118,7 +118,7 @@ async function noteRestoredState(
     }
 
     await assertBackedUpIdentities(run, node, read.value);
-    if (!('moves' in plan)) await assertLogsReachBackups(run, plan, read.value);
+    if (!('moves' in plan)) await assertLogsReachBackups(run, plan, node, read.value);
     for (const { id, sum, identity, counters } of read.value) {
       run.notes.getOrSet(COMPARED_POSITION, id, sum);
       run.notes.getOrSet(COMPARED_IDENTITY, id, identity);
@@ -161,12 +161,20 @@ async function assertBackedUpIdentities(
 async function assertLogsReachBackups(
   run: RunState,
   plan: DatabasePlan,
+  recovered: RecoveredNode,
   positions: readonly Position[],
 ): Promise<void> {
+  const readComponent = async (name: string) => {
+    const database = openRestoredDatabases(run.ctx, recovered).find(({ component }) => component === name);
+    return database && recovered.protocol.positions.read(database.role, await database.readPositions());
+  };
+
   for (const { node, component, choice } of plan.parts) {
     const reading = positions.find(({ id }) => id === `${node}/${component}`)?.reading;
-    if (choice.kind === 'time' && reading !== undefined)
-      await assertNotBehindBackup(run, { node, component, at: Date.parse(choice.at), reading }, 'after-replay');
+    if (choice.kind !== 'time' || reading === undefined) continue;
+
+    const state = { node, component, at: Date.parse(choice.at), reading };
+    await assertNotBehindBackup(run, state, 'after-replay', readComponent);
   }
 }
 
