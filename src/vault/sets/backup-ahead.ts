@@ -19,6 +19,8 @@ export interface LoggedState {
 export interface BackupAhead {
   readonly backup: Manifest;
   readonly drops: readonly PositionDrop[];
+  /** When the capture of the database ended. The backup is sealed only after those of the node's other databases. */
+  readonly capturedAt: string;
 }
 
 /** Limits the requests for a database whose position no backup could read. */
@@ -50,7 +52,8 @@ export async function findBackupAhead(vault: Vault, state: LoggedState): Promise
     if (drops.length === 0 || hasMigrated(earlier.reading, reading)) return undefined;
 
     const timeline = (await readTimelines(vault, node)).get(component);
-    return timeline?.findDivergence(Date.parse(earlier.startedAt), at) === undefined ? { backup, drops } : undefined;
+    const isExplained = timeline?.findDivergence(Date.parse(earlier.startedAt), at) !== undefined;
+    return isExplained ? undefined : { backup, drops, capturedAt: earlier.endedAt };
   }
   return undefined;
 }

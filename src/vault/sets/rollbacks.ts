@@ -411,7 +411,8 @@ export async function readPositions(vault: Vault, components: Manifest['componen
       const isImported = receipts.start?.value.source.kind === 'import';
       const mayBeAhead = isObservedLater(receipts.end.value);
       const generations = listGenerations(role === 'cantonbft' ? await readSequencer(vault, ofBackup, reads) : reading);
-      return [{ component, reading, generations, isImported, mayBeAhead, startedAt: receipts.end.value.startedAt }];
+      const { startedAt, endedAt } = receipts.end.value;
+      return [{ component, reading, generations, isImported, mayBeAhead, startedAt, endedAt }];
     }),
   );
   return positions.flat();

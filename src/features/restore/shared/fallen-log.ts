@@ -50,5 +50,5 @@ async function readLiveComponent({ ctx }: RunState, id: string): Promise<Reading
   return part && (await readLiveDatabase(ctx, part))?.reading;
 }
 
-/** The first whole second after the backup. */
-const formatTimeOfBackup = ({ backup }: BackupAhead): string => formatIsoSeconds(Date.parse(backup.sealedAt) + 1000);
+/** The first whole second after the capture. */
+const formatTimeOfBackup = ({ capturedAt }: BackupAhead): string => formatIsoSeconds(Date.parse(capturedAt) + 1000);
