@@ -19,6 +19,9 @@ export interface LedgerEntry {
 /** The entry points pass it to the engine, which imports no ledger. */
 export type LedgerTable = readonly LedgerEntry[];
 
+/** By loader. Checks and steps ask again and again, and each `import()` resolves its module anew. */
+const loaded = new WeakMap<() => Promise<unknown>, Promise<unknown>>();
+
 /** The hooks of the ledger that has this protocol. Undefined if it adds nothing to the subject. */
 export async function loadHooks<S extends Subject>(
   ledgers: LedgerTable,
@@ -37,5 +40,5 @@ export function loadHooksOfAll<S extends Subject>(
 ): Promise<LedgerHooks[S][]> {
   const used = ledgers.filter((ledger) => protocols?.some((name) => ledger.protocols.includes(name)) ?? true);
   const loaders = used.flatMap<NonNullable<Loaders[S]>>(({ load }) => load[subject] ?? []);
-  return Promise.all(loaders.map((load) => load()));
+  return Promise.all(loaders.map((load) => loaded.getOrInsertComputed(load, load) as Promise<LedgerHooks[S]>));
 }
