@@ -25,11 +25,11 @@ import { comparePositionsAfterFailover } from '../failover/check.ts';
 import { pickAccessBeyondPlan } from '../shared/commands.ts';
 import { START_AGAIN } from '../shared/conditions.ts';
 import { isOverruled } from '../shared/confirmations.ts';
-import { assertNotBehindBackup } from '../shared/fallen-log.ts';
 import { ConditionFailed } from '../shared/run-errors.ts';
 import { isUnread } from '../shared/unread.ts';
 import { describeStepsForOutsideMembers, OUTSIDE_MEMBERS_TITLE } from '../shared/wording.ts';
 import { compareNetworkPositions, type NetworkComparison } from '../survey/compare-positions.ts';
+import { assertNotBehindBackup } from '../survey/fallen-log.ts';
 import { findConflictsWithUnrestoredDatabases } from '../survey/other-nodes.ts';
 import { listConfiguredDatabasesWithInvariants } from '../survey/parts.ts';
 import { checkPlan, listComparedParts, omitManualComponents } from './check-restore.ts';
@@ -166,7 +166,8 @@ async function assertLogsReachBackups(
 ): Promise<void> {
   const readComponent = async (name: string) => {
     const database = openRestoredDatabases(run.ctx, recovered).find(({ component }) => component === name);
-    return database && recovered.protocol.positions.read(database.role, await database.readPositions());
+    const reading = database && recovered.protocol.positions.read(database.role, await database.readPositions());
+    return reading?.status === 'known' ? reading : undefined;
   };
 
   for (const { node, component, choice } of plan.parts) {

@@ -2,8 +2,8 @@ import { isBackupOfServer, SYSTEM_ID_NOTE, WAL_SEGMENT_NOTE } from '#core/restor
 import { queryServerMark } from '#io/postgres/wal/server-mark.ts';
 import { findBackupAhead } from '#vault/sets/backup-ahead.ts';
 import type { Inspection, RunState } from '../../contracts/recovery.ts';
-import { assertNotBehindBackup } from '../../shared/fallen-log.ts';
 import { readOrWarn } from '../../shared/unread.ts';
+import { assertNotBehindBackup } from '../../survey/fallen-log.ts';
 import type { ConfiguredPart } from '../../survey/parts.ts';
 import { readLiveDatabase } from '../../survey/survivors.ts';
 import { findPgBackRestConfig } from './plan/servers.ts';

@@ -10,9 +10,9 @@ import { NoSuchDatabase } from '#io/postgres/errors.ts';
 import { getProtocol } from '#protocols/registry.ts';
 import type { Recovering } from '../../contracts/kind.ts';
 import type { Inspection, PlannedSet, RunState } from '../../contracts/recovery.ts';
-import { assertNotBehindBackup } from '../../shared/fallen-log.ts';
 import { ConditionFailed } from '../../shared/run-errors.ts';
 import { retryUnread } from '../../shared/unread.ts';
+import { assertNotBehindBackup } from '../../survey/fallen-log.ts';
 import {
   type ConfiguredPart,
   listAffectedDatabases,

@@ -4,10 +4,10 @@ import { formatPositionDrop, hasMigrated } from '#core/sets/rollback.ts';
 import { type BackupAhead, findBackupAhead, type LoggedState } from '#vault/sets/backup-ahead.ts';
 import { readPositions } from '#vault/sets/rollbacks.ts';
 import type { RunState } from '../contracts/recovery.ts';
-import { listConfiguredDatabasesWithInvariants } from '../survey/parts.ts';
-import { readLiveDatabase } from '../survey/survivors.ts';
-import { isOverruled } from './confirmations.ts';
-import { ConditionFailed } from './run-errors.ts';
+import { isOverruled } from '../shared/confirmations.ts';
+import { ConditionFailed } from '../shared/run-errors.ts';
+import { listConfiguredDatabasesWithInvariants } from './parts.ts';
+import { readLiveDatabase } from './survivors.ts';
 
 // A log also replays a mistake, such as an old dump that was loaded into the live database.
 
