@@ -19,6 +19,8 @@ export interface GroupBackupProps extends LedgerBackupProps {
   readonly remarks?: readonly Remark[];
   /** During a recovery, `cdk` only warns of what it would refuse. Default: it refuses. */
   readonly refusals?: RefusalPolicy;
+  /** States that this is a recovery, without a date. Remove it afterwards. Default: `refusals` decides. */
+  readonly hasAdoptedVault?: boolean;
   /** Account, Region and tags of the config. Default: those of the stack. */
   readonly aws?: AwsTarget | undefined;
   /** What the functions of all parts call from `aws.vpc`, for the output `Endpoints`. Default: no output. */
@@ -37,11 +39,16 @@ const NO_DOCUMENT: Remark = {
   warns: true,
 };
 
+const DURING_RECOVERY: RefusalPolicy = {
+  refuses: false,
+  note: 'This is only a warning because of `hasAdoptedVault`. Remove that prop after the recovery.',
+};
+
 /** A `LedgerBackup` that also emits synthesis warnings, and the stack outputs that the user needs after deploying. */
 export class GroupBackup extends LedgerBackup {
   constructor(scope: Construct, id: string, props: GroupBackupProps) {
     super(scope, id, props, props.aws);
-    setRefusalPolicy(this, props.refusals);
+    setRefusalPolicy(this, props.hasAdoptedVault === true ? DURING_RECOVERY : props.refusals);
     addRemarks(this, props.remarks ?? []);
     markPartAdded(this.storage, `group-${props.group ?? 1}`);
     if (props.requiredParts !== undefined) checkRequiredParts(this, this.storage, props.requiredParts);
