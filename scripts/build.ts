@@ -83,11 +83,14 @@ const getCliBundleOptions = (dependencies: readonly string[], outdir: string): B
   metafile: true,
 });
 
+/** These quick commands call no ledger's hook. Bundling the hooks would keep more of each shared module. */
+const COMMANDS_WITHOUT_LEDGERS: readonly string[] = ['list'];
+
 /**
  * Replaces the modules of all other commands by an empty one, and keeps the code of this command in few files. A chunk
  * holds the modules that the same entries need, so each module that the command loads on demand is made to need all of it.
  */
-const singleCommandPlugin = (commandModule: string): Plugin => ({
+const singleCommandPlugin = (commandModule: string, usesLedgers: boolean): Plugin => ({
   name: 'single-command',
   setup({ onResolve, onLoad }) {
     const folder = join(root, 'src/cli');
@@ -96,7 +99,10 @@ const singleCommandPlugin = (commandModule: string): Plugin => ({
       if (kind !== 'dynamic-import') return undefined;
       const target = join(root, resolveImport(relative(root, importer), path) ?? path);
       const isOtherCommand = importer.startsWith(folder) && basename(importer) === 'commands.ts' && target !== command;
-      return isOtherCommand ? { path: 'other-command', namespace: 'unused' } : { path: target, namespace: 'on-demand' };
+      if (isOtherCommand) return { path: 'other-command', namespace: 'unused' };
+
+      const isUnusedHook = !usesLedgers && importer.startsWith(join(root, 'src/ledgers'));
+      return isUnusedHook ? { path: 'hooks', namespace: 'unused' } : { path: target, namespace: 'on-demand' };
     });
     onLoad({ filter: /./, namespace: 'on-demand' }, ({ path }) => {
       const needed = [join(folder, 'run.ts'), command].map((file) => `import {} from ${JSON.stringify(file)};`);
@@ -112,7 +118,7 @@ const singleCommandPlugin = (commandModule: string): Plugin => ({
 const getCommandBundleOptions = (complete: BuildOptions, [command, module]: [string, string]): BuildOptions => ({
   ...complete,
   entryPoints: { [`cli-${command}`]: 'bin/cli.ts' },
-  plugins: [stubUnusedModulesPlugin, singleCommandPlugin(module)],
+  plugins: [stubUnusedModulesPlugin, singleCommandPlugin(module, !COMMANDS_WITHOUT_LEDGERS.includes(command))],
 });
 
 /** Bundles the complete CLI and its quick commands. Resolves to the files that were written. */

@@ -88,6 +88,15 @@ describe('the CLI’s bundle', () => {
     expect(runWithHome('', command, '--help')).toMatchObject({ status: 0, stdout: complete.stdout });
   });
 
+  test('`list` cannot call a ledger’s hook, because its own bundle has none', () => {
+    const reached = new Set(Object.keys(outputs).filter((path) => path.endsWith('/dist/cli-list.js')));
+    for (const path of reached) for (const { path: next } of outputs[path]?.imports ?? []) reached.add(next);
+    const inputs = [...reached].flatMap((path) => Object.keys(outputs[path]?.inputs ?? {}));
+
+    expect(inputs).toContain('src/cli/commands/sets/sets.ts');
+    expect(inputs.filter((file) => /\/(hooks|ledger-table)\.ts$/.test(file))).toEqual([]);
+  });
+
   test('a damaged or unwritable cache of compiled code changes no result', () => {
     const home = mkdtempSync(join(dir, 'home-'));
     const { status, stdout, stderr } = runWithHome(home, 'list', '--json');
