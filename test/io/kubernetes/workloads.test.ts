@@ -1,4 +1,4 @@
-import { expect, test } from '@jest/globals';
+import { expect, jest, test } from '@jest/globals';
 import { createWorkloads } from '#io/kubernetes/workloads.ts';
 import { createFakeCluster } from '../../fakes/kubernetes.ts';
 
@@ -25,4 +25,18 @@ test('a Deployment that wants a pod and has none is down only while it is blocke
 
   state.hasPolicy = false;
   expect(await workloads.read()).toMatchObject([{ state: 'changing' }]);
+});
+
+test('a pod that is created between the first list and the block is seen', async () => {
+  const { workloads, api, apply, state } = openCluster();
+  await workloads.stop(['participant']);
+  apply('participant', 1);
+  const { listPods } = api;
+  jest.spyOn(api, 'listPods').mockImplementationOnce(async () => {
+    const pods = await listPods();
+    state.running.add('participant');
+    return pods;
+  });
+
+  expect(await workloads.read()).toMatchObject([{ state: 'up' }]);
 });
