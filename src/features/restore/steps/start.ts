@@ -7,6 +7,7 @@ import { describeStopped, listPartialDirections } from '../deployment/partial-st
 import { requireNoLeftover, requireNotBegun } from '../shared/conditions.ts';
 import { buildMovingSteps, isCantonNode } from './moving.ts';
 import { checkStarted, isPartlyRunning, requireNoOtherCopy, requireRunning } from './running.ts';
+import { holdLaterNodes } from './stay-down.ts';
 
 export const START_ALONE = byHand('start only the participant, and keep its apps stopped', 'an app would connect it');
 
@@ -15,7 +16,10 @@ export function buildStartupSteps(
   nodes: readonly RecoveredNode[],
   plan: Pick<RestorePlan, 'createdAt'>,
 ): Record<'start' | 'moving', Step[]> {
-  const start = nodes.flatMap((node) => node.ledger.buildStart?.(node, nodes, plan) ?? buildUsualStart(node).steps);
+  const start = nodes.flatMap((node, index) => {
+    const steps = node.ledger.buildStart?.(node, nodes, plan) ?? buildUsualStart(node).steps;
+    return holdLaterNodes(steps, nodes.slice(index + 1), nodes);
+  });
   const running = nodes.map((node) => requireRunning(node));
   const moving = nodes.flatMap((node) => buildMovingSteps(node, nodes));
   return { start, moving: guardSteps(running, moving) };

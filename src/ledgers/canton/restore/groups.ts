@@ -1,5 +1,6 @@
 import type { ConstrainedChoice, GroupCaution, GroupRules, GroupSteps } from '#features/restore/contracts/groups.ts';
 import type { PlanSurvey } from '#features/restore/plan/plan-survey.ts';
+import { holdLaterNodes } from '#features/restore/steps/stay-down.ts';
 import { describeAmbiguousOrderers, describeQuorumOutlook } from './plan/sequencers/cautions.ts';
 import { chooseWithQuorums, listPeerHelp, type QuorumChoice } from './plan/sequencers/choose.ts';
 import { listSynchronizerCautions, readSynchronizerParts, type SynchronizerSurvey } from './plan/synchronizers.ts';
@@ -27,9 +28,10 @@ export const synchronizerRules: GroupRules = {
   async buildSteps(source, plan, nodes): Promise<GroupSteps> {
     const synchronizers = await resolveSynchronizers(source, plan, nodes);
     const steps = buildSequencerSteps(synchronizers);
+    const beforeStart = holdLaterNodes(steps.beforeStart, nodes, nodes);
     return {
       compare: steps.compare,
-      surroundStart: (start) => surroundStart(start, steps),
+      surroundStart: (start) => surroundStart(start, { ...steps, beforeStart }),
       amend: (step) => addAgreements(step, synchronizers),
       after: [...describeLostVetting(nodes), ...describeRejections(synchronizers)],
     };

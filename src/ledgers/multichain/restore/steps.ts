@@ -3,13 +3,14 @@ import { dirname } from 'node:path';
 import { MINING_RESUMED_AT, MINING_RESUMED_HEIGHT, NEW_WALLET } from '#core/restore/notes/ledgers.ts';
 import { byHand, DONE, notDone } from '#core/restore/steps.ts';
 import { quoteShellArg } from '#core/text/shell-quote.ts';
-import type { PlannedSet, Run, Step } from '#features/restore/contracts/recovery.ts';
+import type { PlannedSet, Run, RunCondition, Step } from '#features/restore/contracts/recovery.ts';
 import { commandsOrPerson, defineStopStep } from '#features/restore/deployment/control.ts';
 import type { RecoveredNode } from '#features/restore/deployment/node.ts';
 import { assertMaySetAside } from '#features/restore/shared/fresh-identity.ts';
 import { buildDataStep } from '#features/restore/steps/data.ts';
 import { hasPart, setAside, type WalletRecovery, withFolderOwner } from '#features/restore/steps/wallet.ts';
 import { readTip } from '#protocols/multichain/chain.ts';
+import { readNodeState } from '#protocols/multichain/fence/other-nodes.ts';
 import { getDataFolder, type MultiChainNode } from '#protocols/multichain/schema.ts';
 import {
   requireAlive,
@@ -91,6 +92,7 @@ export const buildMultiChainSteps: WalletRecovery = (source, set, { name, prepar
       ],
       check: (run) => node.checkChain(run, true),
       requires: [alive],
+      watches: [requireStillPaused(node)],
     },
     {
       id: 'mine',
@@ -123,6 +125,21 @@ export const buildMultiChainSteps: WalletRecovery = (source, set, { name, prepar
   const verify = async (run: Run) => void (await confirmFreshFolder(run, node));
   return { steps, verify, recovered: [{ ...alive, mustLast: true }, ...mining] };
 };
+
+/** The node has its keys by now, so a restart without `-paused=4` lets it mine. */
+const requireStillPaused = (node: NewNode): RunCondition => ({
+  id: 'still-paused',
+  title: `${node.set.plan.node} does not mine yet`,
+  read: async (run) =>
+    run.notes.has(MINING_RESUMED_AT) || (await readNodeState(await node.openRpc(run))).isPaused
+      ? DONE
+      : notDone('its mining was resumed'),
+  contain: async (run) => {
+    await (await node.openRpc(run)).callOnce('pause', ['mining']);
+    return 'Its mining is paused again.';
+  },
+  remedy: 'Keep `-paused=4` in its options until the run resumes mining, and run this again.',
+});
 
 /** The keys are read after the folder was copied. A node without peers cannot get a block from between the two. */
 function describeLostBlocks(set: PlannedSet): string | undefined {

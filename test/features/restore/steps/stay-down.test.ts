@@ -12,14 +12,14 @@ afterEach(() => void jest.useRealTimers());
 test.each([
   [{ kubernetes: { namespace: 'sv', deployments: ['participant'] } }, ['restore', 'answers']],
   [{ ecs: { cluster: 'ledger', services: ['participant'] } }, ['restore', 'answers']],
-  [{ systemd: { units: ['participant'] } }, []],
+  [{ systemd: { units: ['participant'] } }, ['answers']],
 ])('with %j, the steps that watch the stopped node are %j', (deployment, expected) => {
   const { stop = [], start = [] } = buildNodeControl(deployment) ?? {};
   const wait = (id: string): Step => ({ id, title: id, action: 'wait' });
   const steps: Step[] = [
     wait('plan'),
     { id: 'stop-bank', title: '', action: 'commands', directions: stop },
-    wait('restore'),
+    { id: 'restore', title: '', action: async () => {} },
     wait('answers'),
     { id: 'start-bank', title: '', action: 'commands', directions: start },
     wait('moving'),

@@ -1,10 +1,13 @@
 import { COMMANDS_STATE } from '#core/restore/notes/loop.ts';
 import type { Command } from '#core/restore/plan.ts';
-import { byHand, cannotTell, DONE, notDone } from '#core/restore/steps.ts';
+import { byHand, cannotTell, DONE, notDone, type StepCheck } from '#core/restore/steps.ts';
 import { type Changes, describeChanges, findChanges, getBackupInventory, isKnown } from '#core/rotation/inventory.ts';
 import type { RunCondition, RunState, Step } from '#features/restore/contracts/recovery.ts';
+import { isInUse } from '#features/restore/deployment/clients.ts';
+import { checkAppsDown } from '#features/restore/deployment/control.ts';
 import { findSetOf, openRestoredDatabases, type RecoveredNode } from '#features/restore/deployment/node.ts';
 import { requireStillDone } from '#features/restore/shared/conditions.ts';
+import { ignoreOutOfReach } from '#features/restore/shared/unread.ts';
 import { isCantonNode } from '#features/restore/steps/moving.ts';
 import { requireDown, requireRunning } from '#features/restore/steps/running.ts';
 import { buildUsualStart, START_ALONE, type UsualStart } from '#features/restore/steps/start.ts';
@@ -90,8 +93,12 @@ export function buildStartSteps(
 
   const hasParticipant = node.parts.some(({ role }) => role === 'participant');
   if (!hasParticipant) return [...usual, { ...added, requires: [requireRunning(node), ...silence] }];
+
+  const watched = { ...added, watches: [requireAppsDown(node, added)] };
   if (added.check !== undefined) {
-    const steps = buildOfflineStart(node, start, { ...added, check: added.check }, silence);
+    // Apps that must wait until the participant has caught up also stay down while it connects.
+    const whileConnecting = catchUp.length > 0 ? [requireAppsDown(node)] : [];
+    const steps = buildOfflineStart(node, start, { ...watched, check: added.check }, silence, whileConnecting);
     const settingSteps = [`offline-${node.name}`, `connect-${node.name}`];
     return offline === undefined ? steps : steps.filter(({ id }) => !settingSteps.includes(id));
   }
@@ -100,8 +107,33 @@ export function buildStartSteps(
   const alone = node.control?.split?.nodes ?? [START_ALONE];
   const { directions = [] } = added;
   const wait = silence.length > 0 ? [AWAIT_BLOCKS] : [];
-  if (offline !== undefined) return [{ ...added, directions: [offline, ...wait, ...directions] }, ...usual];
-  return [{ ...added, directions: [STAY_OFFLINE, ...alone, ...wait, ...directions, CONNECT] }, ...usual];
+  if (offline !== undefined) return [{ ...watched, directions: [offline, ...wait, ...directions] }, ...usual];
+  return [{ ...watched, directions: [STAY_OFFLINE, ...alone, ...wait, ...directions, CONNECT] }, ...usual];
+}
+
+/**
+ * An app connects its participant. Whoever confirms `added` may have started the apps, unless its check shows that
+ * something is missing. The restart that restores this condition also disconnects the participant.
+ */
+function requireAppsDown(node: RecoveredNode, added?: Step): RunCondition {
+  const { name, control } = node;
+  const read = async (run: RunState): Promise<StepCheck> => {
+    const isConfirmed = added !== undefined && run.done?.includes(added.id) === true;
+    if (isConfirmed && (await added.check?.(run))?.state !== 'not-done') return DONE;
+    if (control?.split !== undefined) return (await checkAppsDown(run.ctx, name)) ?? DONE;
+
+    for (const app of openRestoredDatabases(run.ctx, node).filter(({ role }) => role.endsWith('-app')))
+      if (await isInUse(app).catch(ignoreOutOfReach)) return notDone(`${app.component} runs`);
+    return DONE;
+  };
+  return {
+    id: `apps-down-${name}`,
+    title: `no app of ${name} runs before its participant is ready for it`,
+    read,
+    remedy: 'Turn off what starts that app, such as a GitOps controller or a supervisor, and run this again.',
+    restoredBy: [`stop-${name}`, `start-nodes-${name}`],
+    answeredBy: `stop-${name}`,
+  };
 }
 
 /** Starts a participant unconnected, and lets it connect only when it has what `added` checks. */
@@ -110,6 +142,7 @@ function buildOfflineStart(
   { first, rest }: UsualStart,
   added: Step & { readonly check: NonNullable<Step['check']> },
   silence: readonly RunCondition[],
+  whileConnecting: readonly RunCondition[],
 ): Step[] {
   const { name, control } = node;
   const person = { action: 'person', phase: 'start' } as const;
@@ -132,6 +165,7 @@ function buildOfflineStart(
       title: `Connect ${name}`,
       directions: [CONNECT],
       requires: [running, stillAdded],
+      watches: whileConnecting,
     },
     ...rest,
   ];
