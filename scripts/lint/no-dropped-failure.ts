@@ -1,5 +1,5 @@
 import type { RuleTester } from 'oxlint/plugins-dev';
-import { isFailureClass } from './failure-classes.ts';
+import { isFailureClass, isUnreadHelper } from './failure-classes.ts';
 
 type Rule = Parameters<RuleTester['run']>[1];
 
@@ -15,6 +15,8 @@ const READS = /\bawait\b|Sync\(/;
 const RETURNS_VALUE = /\breturn\s+[^;]/;
 
 const SHOW_IT = 'Throw the failure, or show it in the result as "not checked".';
+
+const NO_DEFAULT = 'Undefined stands for a failed read here. Handle it, and give it no default value.';
 
 /** A failed read must not pass for an answer. `src/core/errors.ts` has the helpers that this rule watches. */
 export const noDroppedFailure: Rule = {
@@ -99,6 +101,35 @@ export const noDroppedFailure: Rule = {
       return !RETHROWS.test(code) && (handler.body.type !== 'BlockStatement' || RETURNS_VALUE.test(code));
     };
 
+    /** The expressions that replace an undefined `value`, or what an optional chain takes from it, by a default. */
+    const listDefaults = (value: Node): Node[] => {
+      const { parent } = value;
+      switch (parent?.type) {
+        case 'AwaitExpression':
+        case 'ChainExpression':
+          return listDefaults(parent);
+        case 'MemberExpression':
+          return parent.optional || value.type === 'MemberExpression' ? listDefaults(parent) : [];
+        case 'LogicalExpression':
+          return parent.operator !== '&&' && parent.left === value ? [parent] : listDefaults(parent);
+        case 'ConditionalExpression':
+          return parent.test === value ? [] : listDefaults(parent);
+        case 'CallExpression':
+          return sourceCode.getText(parent.callee) === 'Boolean' ? [parent] : [];
+        case 'VariableDeclarator':
+          return parent.id.type === 'Identifier' ? listReads(parent, parent.id.name).flatMap(listDefaults) : [];
+        default:
+          return [];
+      }
+    };
+
+    const checkDefaults = (call: Node, helper: Node | undefined): void => {
+      if (helper?.type !== 'Identifier' || call.parent?.type !== 'AwaitExpression') return;
+      const defaults = listDefaults(call);
+      if (defaults.length === 0 || !isUnreadHelper(helper.name, context.filename, sourceCode.text)) return;
+      for (const node of defaults) context.report({ node, message: NO_DEFAULT });
+    };
+
     return {
       TryStatement({ block, handler }) {
         if (handler === null) return;
@@ -112,6 +143,7 @@ export const noDroppedFailure: Rule = {
         const callee = sourceCode.getText(node.callee);
         const [first, second] = node.arguments;
 
+        checkDefaults(node, callee.endsWith('.catch') ? first : node.callee);
         if (callee === 'dropFailure') context.report({ node, message: SHOW_IT });
         if (callee === 'readOrElse' && ignoresParameter(second)) reportWithin(node);
         if (callee === 'tryRead' && !keepsFailure(node)) context.report({ node, message: SHOW_IT });

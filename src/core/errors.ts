@@ -115,6 +115,12 @@ export function ignoreViolation(error: unknown): undefined {
 export type ReadResult<T> = { readonly value: T; readonly failure?: undefined } | { readonly failure: LedgerholdError };
 
 /**
+ * The result of a helper that gives undefined if its read fails. The linter refuses a default value for it, also in the
+ * callers of a function that returns it.
+ */
+export type OrUnread<T> = T | undefined;
+
+/**
  * Runs a read whose failure does not end the caller's work. The caller must show the failure in its result, as "not
  * checked". The linter refuses one that only tests for it.
  */

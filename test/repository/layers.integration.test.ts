@@ -120,6 +120,22 @@ const SAMPLES: Readonly<Record<string, readonly (readonly [line: string, rule?: 
     ['export const n = await read().catch(() => { throw new Unreadable(); });'],
     ['await cleanUp().catch(() => undefined);'],
   ],
+  'src/vault/sets/lenient.ts': [
+    ['export const askOrWarn = (): Promise<OrUnread<Row>> => readOrElse(read, warn);'],
+    ['export const askRow = (): Promise<Row | undefined> => askOrWarn();'],
+    ['export const ignoreAway = (error: unknown): OrUnread<never> => warn(error);'],
+    ['export const findRow = (): Promise<Row | undefined> => read();'],
+  ],
+  'src/vault/sets/defaults.ts': [
+    ["import { askOrWarn, askRow, findRow, ignoreAway } from './lenient.ts';"],
+    ['export const { offsets = [] } = (await askOrWarn()) ?? {};', 'no-dropped-failure'],
+    ['export const a = (await askRow())?.offsets ?? [];', 'no-dropped-failure'],
+    ['export const b = Boolean((await askRow())?.schedule);', 'no-dropped-failure'],
+    ['const c = isWanted && (await askRow()); export const d = c?.count || 0;', 'no-dropped-failure'],
+    ['export const e = (await read().catch(ignoreAway)) ?? [];', 'no-dropped-failure'],
+    ['const f = await askRow(); export const g = f === undefined ? NOT_CHECKED : (f.offsets ?? []);'],
+    ['export const h = (await findRow()) ?? {};'],
+  ],
   'src/core/impure.ts': [
     ['export const time = Date.now();', 'no-restricted-properties'],
     ['export const chance = Math.random();', 'no-restricted-properties'],

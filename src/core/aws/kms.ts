@@ -3,7 +3,7 @@ import { defineError } from '../errors.ts';
 /** KMS did not answer, or cannot answer now: throttling, 5xx, the network. */
 export const KmsUnavailable = defineError(
   'KmsUnavailable',
-  'external',
+  { kind: 'external', means: 'unread' },
   (keyId: string, why: string, options?: ErrorOptions) => [
     `KMS did not answer for the key ${keyId}: ${why}`,
     'Try again.',

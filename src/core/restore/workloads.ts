@@ -61,7 +61,7 @@ export const ReleasedWorkload = z.object({
 export type ReleasedWorkload = z.infer<typeof ReleasedWorkload>;
 
 /** The cluster, or the function that calls it, has not answered. The same call may succeed later. */
-export const ClusterUnavailable = defineError('ClusterUnavailable', 'external');
+export const ClusterUnavailable = defineError('ClusterUnavailable', { kind: 'external', means: 'unread' });
 
 /** The cluster, EKS or Lambda has refused a request. */
 export const ClusterRefused = defineError('ClusterRefused', 'refused');

@@ -5,7 +5,7 @@ import { formatCount } from '../text/format-count.ts';
 /** RDS did not answer, or cannot answer now: throttling, 5xx, the network. */
 export const RdsUnavailable = defineError(
   'RdsUnavailable',
-  'external',
+  { kind: 'external', means: 'unread' },
   (what: string, why: string, options?: ErrorOptions) => [
     `RDS did not answer for ${what}: ${why}`,
     'Try again.',

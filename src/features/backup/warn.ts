@@ -1,4 +1,4 @@
-import { readOrElse } from '#core/errors.ts';
+import { type OrUnread, readOrElse } from '#core/errors.ts';
 import type { BaseContext } from '../shared/context.ts';
 
 /** Creates a callback that reports each message as a warning. */
@@ -12,7 +12,7 @@ export async function queryOrWarn<T>(
   { report }: Pick<BaseContext, 'report'>,
   warningPrefix: string,
   query: () => Promise<T>,
-): Promise<T | undefined> {
+): Promise<OrUnread<T>> {
   return readOrElse(query, (failure): undefined => {
     report({ type: 'warning', message: `${warningPrefix}: ${failure.message}` });
   });

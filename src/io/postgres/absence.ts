@@ -8,6 +8,13 @@ const DROPPED = /\bECONNRESET\b|connection terminated unexpectedly|server closed
 export const isDatabaseAbsent = (error: unknown): boolean =>
   isDatabaseGone(error) && !DROPPED.test(getErrorMessage(error));
 
+/** Repeats a read once if its connection was dropped. A proxy before a lost server drops the second one too. */
+export const repeatIfDropped = <T>(read: () => Promise<T>): Promise<T> =>
+  read().catch((error: unknown) => {
+    if (!isDatabaseGone(error) || isDatabaseAbsent(error)) throw error;
+    return read();
+  });
+
 /** For `catch`: gives undefined if the database is absent, and throws any other error. */
 export function ignoreAbsentDatabase(error: unknown): undefined {
   if (!isDatabaseAbsent(error)) throw error;

@@ -1,5 +1,6 @@
 import type { DatabaseReader } from '#core/aws/probe.ts';
 import type { QueryFacts } from '#core/ports.ts';
+import { repeatIfDropped } from '#io/postgres/absence.ts';
 import { type PostgresSource, parseConnection } from '#io/postgres/connection.ts';
 import { DatabaseUnavailable } from '#io/postgres/errors.ts';
 import { withDatabaseServer } from '#io/postgres/servers/database-server.ts';
@@ -19,10 +20,11 @@ export function createDirectReader(
   { positions, restore }: Pick<Protocol, 'positions' | 'restore'>,
   environment: Readonly<Record<string, string | undefined>>,
 ): DatabaseReader {
-  const read = async <T>(work: (query: QueryFacts) => Promise<T>): Promise<T> => {
-    await using snapshot = await openSnapshotWithoutNotes(parseConnection(source), { environment });
-    return await work(snapshot.queryFacts);
-  };
+  const read = <T>(work: (query: QueryFacts) => Promise<T>): Promise<T> =>
+    repeatIfDropped(async () => {
+      await using snapshot = await openSnapshotWithoutNotes(parseConnection(source), { environment });
+      return await work(snapshot.queryFacts);
+    });
   return {
     readPositions: () => read((query) => query(positions.queries.concat(positions.processed?.query ?? []))),
     readWaitProgress: (waitId) => read((query) => query(restore.waits?.find(({ id }) => id === waitId)?.queries ?? [])),
@@ -41,8 +43,10 @@ export function createDirectReader(
       if (rows !== undefined) return rows;
       throw new DatabaseUnavailable(`the statistics of ${database} cannot be read`, 'Check that it accepts logins.');
     },
-    listServerDatabases: () => listServerDatabases(source, { environment }),
+    listServerDatabases: () => repeatIfDropped(() => listServerDatabases(source, { environment })),
     listClients: () =>
-      withDatabaseServer(source, { environment }, (server) => server.listClients(parseConnection(source).database)),
+      repeatIfDropped(() =>
+        withDatabaseServer(source, { environment }, (server) => server.listClients(parseConnection(source).database)),
+      ),
   };
 }

@@ -126,6 +126,13 @@ describe('a new machine', () => {
     expect(await describeAt('production', '2026-11-01T03:00:00Z')).toEqual([]);
   });
 
+  test('says that it has not looked for another machine if its own key is unusable', async () => {
+    await writeFile(at('spare/signing-key.pem'), 'no key');
+    const events: unknown[] = [];
+    await describeLiveSchedulers({ ...(await load('spare')), report: (event) => void events.push(event) }, ['toy-1']);
+    expect(events).toMatchObject([{ message: expect.stringMatching(/^not checked: whether another machine/) }]);
+  });
+
   test('asks after a recovery to write the page again before it is stored, because the config may have changed', async () => {
     await seal(await readSpareKeys(), SECOND);
     const recovery = { nodes: ['toy-1'], after: [] };

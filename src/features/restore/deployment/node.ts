@@ -5,6 +5,7 @@ import type { ComponentName, NodeName } from '#core/names.ts';
 import { buildNodeControl, type Deployment, type NodeControl } from '#core/restore/deployments.ts';
 import { getDatabaseNamesByComponent, type RestorePlan } from '#core/restore/plan.ts';
 import type { Vault } from '#core/vault.ts';
+import { repeatIfDropped } from '#io/postgres/absence.ts';
 import { type PostgresSource, parseConnection } from '#io/postgres/connection.ts';
 import type { ClientScope, DatabaseClient } from '#io/postgres/servers/clients.ts';
 import { withDatabaseServer } from '#io/postgres/servers/database-server.ts';
@@ -152,6 +153,8 @@ export const listClients = (
   source: PostgresSource,
   scope?: ClientScope,
 ): Promise<DatabaseClient[]> =>
-  withDatabaseServer(source, { environment: childEnv }, (server) =>
-    server.listClients(parseConnection(source).database, scope),
+  repeatIfDropped(() =>
+    withDatabaseServer(source, { environment: childEnv }, (server) =>
+      server.listClients(parseConnection(source).database, scope),
+    ),
   );

@@ -1,5 +1,6 @@
 import { parse } from 'yaml';
 import type { Config } from '#config/schema.ts';
+import { readOrElse } from '#core/errors.ts';
 import { formatSetId } from '#core/names.ts';
 import type { RdsLocation } from '#core/restore/other-region.ts';
 import { isSameVault } from '#core/vault.ts';
@@ -8,7 +9,6 @@ import type { StoredManifest } from '#vault/logs/manifests.ts';
 import { resolveTrustedKeys } from '#vault/logs/trust.ts';
 import { readStoredConfigs } from '#vault/records/configs.ts';
 import { readManifestsNewestFirst } from '#vault/sets/newest.ts';
-import { queryOrWarn } from '../../backup/warn.ts';
 import type { VaultContext } from '../../shared/context.ts';
 import { UsageError } from '../../shared/usage-error.ts';
 import { findValidConfig, openVault } from '../../shared/vaults.ts';
@@ -66,7 +66,9 @@ export async function reportRecoveryGaps(ctx: VaultContext, node: string): Promi
     const config = await readRecoveryConfig(ctx, node);
     return config === undefined ? [NO_CONFIG] : listRecoveryGaps(config, await ctx.openVault(), node);
   };
-  const gaps = (await queryOrWarn(ctx, 'what a recovery here would lack is not known', listGaps)) ?? [];
+  const gaps = await readOrElse(listGaps, ({ message, remedy }) => [
+    { text: `what a recovery here would lack was not checked: ${message}`, remedy },
+  ]);
   for (const { text, remedy } of gaps) ctx.report({ type: 'warning', message: `${text}. ${remedy}` });
   return gaps;
 }

@@ -22,8 +22,8 @@ export async function assertNotRunning(ctx: Context, open: RunEntry, takeOver = 
   const { node, by, at, run } = open;
   if (isExecutionArn(run.holder)) {
     if (takeOver) return;
-    // If Step Functions cannot be asked, the record decides.
     const isHeld = await readOrWarn(ctx, `whether ${run.holder} still runs`, () => isHeldByWorkflow(ctx, open));
+    // oxlint-disable-next-line ledgerhold/no-dropped-failure -- if Step Functions cannot be asked, the record decides
     if (isHeld ?? run.state === 'running') throw new RecoveryRunning(node, by, at);
     return;
   }

@@ -12,7 +12,7 @@ import { readMachineKey } from '../../shared/requests/rehearsal.ts';
 import { readOrWarn } from '../shared/unread.ts';
 import type { RunResult } from './run.ts';
 
-/** Of these nodes' newest backups from before a time, those that another machine has signed. */
+/** Of these nodes' newest backups from before a time, those that another machine has signed. Undefined after a warning. */
 async function listBackupsOfOtherMachines(ctx: Context, names: readonly string[], before: Date) {
   const list = async () => {
     const own = await readMachineKey(ctx);
@@ -28,13 +28,16 @@ async function listBackupsOfOtherMachines(ctx: Context, names: readonly string[]
     }
     return found;
   };
-  return (await readOrWarn(ctx, 'whether another machine backs up these nodes', list)) ?? [];
+  return readOrWarn(ctx, 'whether another machine backs up these nodes', list);
 }
 
 /** A warning for each node whose backups by another machine are not overdue. That machine may not be lost at all. */
 export async function describeLiveSchedulers(ctx: Context, nodes: readonly string[]): Promise<string[]> {
   const now = ctx.clock.now();
-  return (await listBackupsOfOtherMachines(ctx, nodes, now)).flatMap(({ node, sealedAt }) => {
+  const backups = await listBackupsOfOtherMachines(ctx, nodes, now);
+  if (backups === undefined) return [];
+
+  return backups.flatMap(({ node, sealedAt }) => {
     const age = getAgeSeconds(sealedAt, now);
     if (age > getLossLimitSeconds(getIntervalSeconds(node))) return [];
     const effect = isChainNode(node) ? 'starts a node with the same key' : 'pauses their backups';
@@ -46,10 +49,11 @@ export async function describeLiveSchedulers(ctx: Context, nodes: readonly strin
 export async function askForNewPage(ctx: Context, result: RunResult): Promise<RunResult> {
   const { status, recovery, record } = result;
   if (status !== 'RECOVERED' || ctx.config.vault.readOnly === true) return result;
-  if ((await listBackupsOfOtherMachines(ctx, recovery.nodes, new Date(record.startedAt))).length === 0) return result;
+  const backups = await listBackupsOfOtherMachines(ctx, recovery.nodes, new Date(record.startedAt));
+  if (backups?.length === 0) return result;
 
   // The config may have changed since the page was written, for example to name a new vault.
   const command = ctx.formatCommand(['init', '--page']);
-  const request = `Run \`${command}\`, and store ${getRecoveryPagePath(ctx)} offline in place of the old recovery page. This machine signs with a new key, which the old page does not know.`;
+  const request = `Run \`${command}\`, and store ${getRecoveryPagePath(ctx)} offline in place of the old recovery page. This machine ${backups === undefined ? 'may sign' : 'signs'} with a new key, which the old page does not know.`;
   return { ...result, recovery: { ...recovery, after: [...recovery.after, request] } };
 }

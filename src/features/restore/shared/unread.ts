@@ -1,7 +1,8 @@
-import { LedgerholdError, readOrElse, tryRead } from '#core/errors.ts';
+import { LedgerholdError, type OrUnread, readOrElse, tryRead } from '#core/errors.ts';
 import { DONE, notDone, type StepCheck } from '#core/restore/steps.ts';
 import type { Vault } from '#core/vault.ts';
 import { withRetry } from '#io/async/retry.ts';
+import { repeatIfDropped } from '#io/postgres/absence.ts';
 import { isDatabaseGone, isServerFullError } from '#io/postgres/failures.ts';
 import { pause } from '#local/timers.ts';
 import { FORMAT_KEY } from '#vault/layout/layout.ts';
@@ -43,13 +44,14 @@ export const isOutOfReach = (error: unknown): boolean =>
   isDatabaseGone(error) || (error instanceof DatabaseUnseen && !isUnread(error.cause));
 
 /** For `catch`: gives undefined if the database is out of reach, and throws any other error. */
-export function ignoreOutOfReach(error: unknown): undefined {
+export function ignoreOutOfReach(error: unknown): OrUnread<never> {
   if (!isOutOfReach(error)) throw error;
+  return undefined;
 }
 
 /** For a read that no step repeats, as while planning: a full server often has room a moment later. */
 export const retryUnread = <T>({ signal }: Partial<Pick<BaseContext, 'signal'>>, read: () => Promise<T>): Promise<T> =>
-  withRetry(read, {
+  withRetry(() => repeatIfDropped(read), {
     delays: [1],
     pause: (seconds) => pause(seconds, signal ?? AbortSignal.any([])),
     isRetryable: isUnread,
@@ -63,7 +65,7 @@ export function readOrWarn<T>(
   ctx: Pick<BaseContext, 'report' | 'signal'>,
   fact: string,
   read: () => Promise<T>,
-): Promise<T | undefined> {
+): Promise<OrUnread<T>> {
   const warn = (failure: LedgerholdError): undefined => {
     const facts = reported.get(ctx.report) ?? new Set();
     if (isOutOfReach(failure) || facts.has(fact)) return;

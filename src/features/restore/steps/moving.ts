@@ -92,7 +92,7 @@ async function readOtherParticipants(
   const readings: Reading[] = [];
   for (const other of all.filter(({ name }) => name !== node.name)) {
     const parts = other.parts.filter(({ role }) => role === 'participant');
-    // The other node's own step reports a database that is out of reach.
+    // oxlint-disable-next-line ledgerhold/no-dropped-failure -- the other node's own step reports a database that is out of reach
     const positions = (await readPositions(ctx, { ...other, parts }).catch(ignoreOutOfReach)) ?? [];
     readings.push(...positions.map(({ reading }) => reading));
   }

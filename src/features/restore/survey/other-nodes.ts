@@ -127,5 +127,7 @@ const isCertainConflict = ({ kind }: StateConflict, restoredSideOfInvariant: 'lo
  */
 export async function listForksAfterUndo(ctx: Context, plan: RestorePlan): Promise<readonly string[]> {
   const compare = () => compareNetworkPositions(ctx, { parts: listRestoredParts(plan), waits: [] }, [plan]);
-  return (await queryOrWarn(ctx, 'not compared with other nodes', compare))?.forks ?? [];
+  const warning = 'undo the later restores of other nodes before the start, because it was not compared with them';
+  // oxlint-disable-next-line ledgerhold/no-dropped-failure -- the warning gives the same advice as a fork
+  return (await queryOrWarn(ctx, warning, compare))?.forks ?? [];
 }

@@ -1,9 +1,10 @@
+import { readOrElse } from '#core/errors.ts';
 import { listNotStarted, mayHaveSuccessor } from '#core/sets/generations.ts';
 import { findNewestManifest } from '#vault/sets/newest.ts';
 import type { Context } from '../../shared/context.ts';
-import { readUnlessVaultLost } from '../shared/unread.ts';
+import { isOutOfReach, readUnlessVaultLost, retryUnread } from '../shared/unread.ts';
 import type { ConfiguredPart } from './parts.ts';
-import { readLiveDatabase } from './survivors.ts';
+import { queryLiveDatabase } from './survivors.ts';
 
 /**
  * Leaves out the databases of a successor that had not started at its node's newest backup, because there is nothing to
@@ -25,10 +26,18 @@ export async function selectStartedParts(
     const notStarted = newest === undefined ? [] : listNotStarted(newest);
 
     for (const part of ofNode.filter(({ component }) => notStarted.includes(component))) {
-      const live = lost.has(part.id) ? undefined : await readLiveDatabase(ctx, part);
-      if (live === undefined || live.reading.counters.length === 0) omitted.add(part);
+      if (lost.has(part.id) || !(await mayHaveStarted(ctx, part))) omitted.add(part);
     }
   }
 
   return parts.filter((part) => !omitted.has(part));
+}
+
+/** A database that answers with a failure may have a position. The caller reads it again, and reports the failure. */
+function mayHaveStarted(ctx: Context, part: ConfiguredPart): Promise<boolean> {
+  const hasPosition = async () => {
+    const live = await retryUnread(ctx, () => queryLiveDatabase(ctx, part));
+    return live !== undefined && live.reading.counters.length > 0;
+  };
+  return readOrElse(hasPosition, (failure) => !isOutOfReach(failure));
 }

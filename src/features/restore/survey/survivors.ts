@@ -24,16 +24,17 @@ interface LiveDatabase {
   readonly reading: KnownReading;
 }
 
-/** Reads the database that the config names. Undefined if it is gone or has no position, or after a warning. */
-export async function readLiveDatabase(ctx: Context, part: ConfiguredPart): Promise<LiveDatabase | undefined> {
-  const read = async () => {
-    const prepared = await prepareNodeWithNewestSetFallback(ctx, part.config, await ctx.openVault());
-    const { readPositions } = openDatabase(ctx, prepared, part.component);
-    const reading = getReadingIfKnown(await readCurrentPosition(part, prepared, readPositions));
-    return reading && { source: prepared.databases.get(part.component), reading };
-  };
-  return readOrWarn(ctx, `the position of ${part.id}`, read);
+/** Reads the database that the config names. Undefined if it has no position. */
+export async function queryLiveDatabase(ctx: Context, part: ConfiguredPart): Promise<LiveDatabase | undefined> {
+  const prepared = await prepareNodeWithNewestSetFallback(ctx, part.config, await ctx.openVault());
+  const { readPositions } = openDatabase(ctx, prepared, part.component);
+  const reading = getReadingIfKnown(await readCurrentPosition(part, prepared, readPositions));
+  return reading && { source: prepared.databases.get(part.component), reading };
 }
+
+/** Like `queryLiveDatabase`, but also undefined if the database is gone, or after a warning. */
+export const readLiveDatabase = (ctx: Context, part: ConfiguredPart): Promise<LiveDatabase | undefined> =>
+  readOrWarn(ctx, `the position of ${part.id}`, () => queryLiveDatabase(ctx, part));
 
 /** Creates the check whether a surviving reader may stay as it is, while its source goes back to a point in time. */
 export function createSurvivorCheck(

@@ -10,16 +10,16 @@ export const RehearsalOnly = defineError('RehearsalOnly', 'refused', (command: s
   'Rehearse with `ledgerhold restore test`. For a real recovery, run `ledgerhold init --vault` without --rehearsal in an empty folder.',
 ]);
 
-/** The fingerprint of this machine's own key. Undefined if there is none, or if it is in KMS, where machines share it. */
+/** The fingerprint of this machine's own key. Undefined if it is in KMS, where machines share it. */
 export async function readMachineKey(loaded: LoadedConfig): Promise<string | undefined> {
   if (loaded.config.signing.keyFile === undefined) return undefined;
-  // oxlint-disable-next-line ledgerhold/no-dropped-failure -- a machine that cannot sign has no key of its own
-  return (await openSigner(loaded).catch(dropFailure(KeyFileUnusable)))?.fingerprint();
+  return (await openSigner(loaded)).fingerprint();
 }
 
 /** Whether only other keys have signed in the vault. Production would take this machine's records for forgeries. */
 export async function isNewMachine(loaded: LoadedConfig, vault: Vault): Promise<boolean> {
-  const own = await readMachineKey(loaded);
+  // oxlint-disable-next-line ledgerhold/no-dropped-failure -- a machine that cannot sign cannot pass for a forger
+  const own = await readMachineKey(loaded).catch(dropFailure(KeyFileUnusable));
   if (own === undefined) return false;
   const stored = await listKeyFingerprints(vault);
   return stored.length > 0 && !stored.includes(own);

@@ -1,5 +1,5 @@
 import { type DatabaseReader, type DatabaseUsers, type Ingestion } from '#core/aws/probe.ts';
-import { readOrElse } from '#core/errors.ts';
+import { type OrUnread, readOrElse } from '#core/errors.ts';
 import { findSetOf, type RecoveredNode } from '#features/restore/deployment/node.ts';
 import { isUnread, retryUnread } from '#features/restore/shared/unread.ts';
 import type { Context } from '#features/shared/context.ts';
@@ -46,7 +46,7 @@ async function askDatabase<T>(
   node: RecoveredNode,
   { component, hasLogin }: NodeDatabase,
   ask: (reader: DatabaseReader) => Promise<T>,
-): Promise<T | undefined> {
+): Promise<OrUnread<T>> {
   const { prepared } = node;
   if (prepared === undefined || !hasLogin) return undefined;
 

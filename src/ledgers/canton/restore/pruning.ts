@@ -105,7 +105,10 @@ async function readLowestOffset(
   const highest = findOffset(reading);
   if (highest === undefined) return hasNoOffset(reading) ? 'none' : undefined;
 
-  const { storeOffsets = [] } = (await readIngestion(ctx, node, app)) ?? {};
+  const ingestion = await readIngestion(ctx, node, app);
+  if (ingestion === undefined) return undefined;
+
+  const { storeOffsets = [] } = ingestion;
   const inUse = storeOffsets.map(BigInt).filter((offset) => offset >= prunedUpTo);
   return inUse.reduce((lowest, offset) => (offset < lowest ? offset : lowest), highest);
 }
@@ -193,8 +196,9 @@ async function clearSchedule(run: RunState, pruned: PrunedParticipant): Promise<
   if (suspension === null || suspension === undefined) return;
 
   // Somebody may have set another schedule since the decision.
-  const schedule = (await readIngestion(ctx, node, participant))?.schedule ?? suspension.schedule;
-  if (schedule === null) return;
+  const schedule = (await readIngestion(ctx, node, participant))?.schedule;
+  // A schedule that was not read would be lost with its row. The step's check reports the failure.
+  if (schedule === null || schedule === undefined) return;
   notes.set(PRUNING_DECISION, id, { ...suspension, schedule });
 
   await openScheduleTable(ctx, node, participant.component, schedule).clear();
@@ -244,13 +248,17 @@ async function checkCaughtUp(run: RunState, pruned: PrunedParticipant): Promise<
   const behind = (await listAppsBehind(run, pruned, suspension)).filter(isAdvancing);
   if (behind.length === 0) return DONE;
 
-  const isPruning = Boolean((await readIngestion(ctx, node, participant))?.schedule);
-  const alert = isPruning
-    ? '. The participant has a schedule again: run pruning.clear_schedule() in its console now'
-    : '';
+  const schedule = (await readIngestion(ctx, node, participant))?.schedule;
+  const alert = schedule === null ? '' : `. ${describeSchedule('The participant', schedule)}`;
   const progress = describeApps(behind);
   return { ...notDone(`${progress}, of ${suspension.ledgerEnd}${alert}`), progress };
 }
+
+/** For a participant that must not prune yet. `schedule` is undefined if it cannot be read. */
+const describeSchedule = (participant: string, schedule: PruningSchedule | undefined): string =>
+  schedule === undefined
+    ? `${participant} may have a pruning schedule, which could not be read. If so, run pruning.clear_schedule() in its console now`
+    : `${participant} has a pruning schedule, and may prune what an app needs. Run pruning.clear_schedule() in its console now`;
 
 async function putScheduleBack(run: RunState, pruned: PrunedParticipant): Promise<void> {
   const { ctx, notes } = run;
@@ -303,14 +311,12 @@ async function describePruningTask(run: RunState, pruned: PrunedParticipant): Pr
     return `The pruning schedule of ${id} is back in its database, and applies from the participant’s next start. To apply it now, ${resume}.`;
 
   const behind = await listAppsBehind(run, pruned, suspension);
-  const hasSchedule = Boolean((await readIngestion(ctx, node, participant))?.schedule);
-  if (hasSchedule && behind.length === 0) return undefined;
+  const current = (await readIngestion(ctx, node, participant))?.schedule;
+  if (current && behind.length === 0) return undefined;
 
   if (behind.length === 0)
     return `The pruning of ${id} is suspended, and its apps have caught up. To resume it, ${resume}.`;
 
-  const state = hasSchedule
-    ? `${id} has a pruning schedule, and may prune what an app needs. Run pruning.clear_schedule() in its console now`
-    : `The pruning of ${id} stays suspended`;
+  const state = current === null ? `The pruning of ${id} stays suspended` : describeSchedule(id, current);
   return `${state}: ${describeApps(behind)}. When each app has reached offset ${suspension.ledgerEnd}, ${resume}.`;
 }

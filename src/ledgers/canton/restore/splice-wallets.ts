@@ -62,12 +62,13 @@ async function readLockedOutUsers(
   for (const app of group.apps) {
     // In this order, the list has all that the app had read when it was seen to have caught up.
     const hasCaughtUp = await hasAppCaughtUp(run, node, app.component);
-    const { walletParties } = (await readUsers(run.ctx, node, app)) ?? {};
+    const walletParties = (await readUsers(run.ctx, node, app))?.walletParties;
     if (walletParties === undefined) continue;
     wallets.push(...walletParties);
     doubt = hasCaughtUp ? undefined : 'its app was not seen to catch up, so it may not know them all yet';
   }
 
+  // oxlint-disable-next-line ledgerhold/no-dropped-failure -- without `ledger`, the result has a notice that says so
   const users = (await readUsers(run.ctx, node, group.participant)) ?? {};
   const affected = selectAffected(host, wallets, users);
   const listed = run.ctx.invocation === undefined ? affected : affected.slice(0, MAX_WALLETS_IN_WORKFLOW);

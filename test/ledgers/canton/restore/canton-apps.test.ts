@@ -236,6 +236,7 @@ describe('the participant’s pruning window', () => {
 
   test.each([
     ['one of the app’s stores is behind', { app: { offset: 20, storeOffsets: ['15', '20'] } }, 'not-done'],
+    ['the offsets of the app’s stores cannot be read', { app: { offset: 20, hasOldProbe: true } }, 'not-done'],
     ['the app does not answer', { app: { offset: undefined } }, 'not-done'],
     ['the probe cannot read the schedule', { participant: { hasOldProbe: true } }, 'unknown'],
   ])('the run does not start the node if %s', async (_, setup, state) => {
@@ -274,6 +275,13 @@ describe('the participant’s pruning window', () => {
 
     const [condition] = needs.beforeStart[0]?.requires ?? [];
     expect([condition?.leavesToPerson, (await condition?.read(run))?.state]).toEqual([true, 'not-done']);
+  });
+
+  test('a schedule that cannot be read after the start is not called suspended', async () => {
+    const { participant, check, listNotices } = await restore(OLD);
+    participant.hasOldProbe = true;
+    expect((await check('apps-caught-up'))?.detail).toContain('may have a pruning schedule');
+    expect((await listNotices('PRUNING_SUSPENDED'))[0]?.message).toContain('may have a pruning schedule');
   });
 
   test('the wait says so if the app has set the schedule again', async () => {

@@ -107,6 +107,7 @@ async function listCrossNodeConflictCautions(
   };
   // Only warn if the comparison with other nodes fails: a WAL restore needs neither the vault's sets nor a key, and
   // `restore check` compares the positions later.
+  // oxlint-disable-next-line ledgerhold/no-dropped-failure -- the run compares them again before it starts a node
   return (await queryOrWarn(ctx, 'not compared with other nodes', () => retryUnread(ctx, compare))) ?? [];
 }
 

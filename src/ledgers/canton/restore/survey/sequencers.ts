@@ -59,8 +59,9 @@ export async function readSynchronizers(
     if (each.reading !== undefined || isAmong(each, restored)) return each;
 
     const reading = (await readLiveDatabase(ctx, each.sequencer))?.reading;
-    const state = reading && (await retryUnread(ctx, () => readLiveState(ctx, each.sequencer)));
-    return { ...each, reading, state: state ?? {} };
+    if (reading === undefined) return each;
+
+    return { ...each, reading, state: await retryUnread(ctx, () => readLiveState(ctx, each.sequencer)) };
   });
 
   const hasUnpairedOrderer = nodes.flatMap(listUnpairedOrderers).length > 0;

@@ -29,6 +29,7 @@ export async function warnOfOldStates(
       return readStateTimeAtPoint(vault, await findNewestManifest(vault, node), component, point.at);
     };
     const stateTime = await queryOrWarn(ctx, `the age of ${id} is not checked against its backups`, read);
+    // oxlint-disable-next-line ledgerhold/no-dropped-failure -- it only decides on a warning, and the failure has its own
     const time = formatIsoSeconds(stateTime ?? point.at);
 
     const why = explainTooOld(time, ctx.clock.now(), getRestoreAgeLimit(config));
