@@ -414,6 +414,12 @@ export const ALARMS = {
     // Only the nodes whose oldest backup is tested on a schedule have this alarm.
     aws: { ...eventCountRule, metric: createGaugeMetric('OlderTestFailed'), each: 'drilled node', periodSeconds: 3600 },
   },
+  // On AWS, the weekly dry run sends its own message.
+  DRY_RUN_FAILED: {
+    level: 'notify',
+    means: 'the weekly dry run has found that a recovery of the node would be refused',
+    serve: true,
+  },
   DRILL_UNFINISHED: {
     level: 'notify',
     means:

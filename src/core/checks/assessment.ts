@@ -1,6 +1,6 @@
 import { ALARMS, getRunbookPath } from '../alarms/alarms.ts';
 import { omitCallDetails } from '../aws/call-details.ts';
-import { type Assessment, type HealthFinding, Level, type NotChecked } from './findings.ts';
+import { type Assessment, type HealthFinding, Level, type NotChecked, type Recovery } from './findings.ts';
 import { PLAIN_SETUP, renderRemedy, type Setup } from './remedy.ts';
 import {
   type CheckInfo,
@@ -70,7 +70,7 @@ export function toAssessment(run: CheckRun): Assessment {
   const notChecked = [...unchecked.map((problem) => toNotChecked(problem, setup)), ...skipped.map(toNotTried)];
 
   const facts = {
-    recovery: [...recovery],
+    recovery: recovery.map((each) => addDryRun(each, results)),
     ...(maintenance.length > 0 && { maintenance }),
     ...(audits.length > 0 && { audits }),
     ...(retired.length > 0 && { retired: [...retired] }),
@@ -78,6 +78,12 @@ export function toAssessment(run: CheckRun): Assessment {
     notChecked,
   };
   return { checkedAt: now.toISOString(), ...judgeNetwork(facts), ...facts };
+}
+
+function addDryRun(recovery: Recovery, results: readonly CheckResult[]): Recovery {
+  const findings = results.flatMap(({ subject, findings }) => (subject === recovery.node ? findings : []));
+  const { dryRun } = findings.find((each) => each.dryRun !== undefined) ?? {};
+  return dryRun === undefined ? recovery : { ...recovery, dryRun };
 }
 
 /** Leaves out a repeated error, as of a vault that fails every check, and what an earlier check has reported. */

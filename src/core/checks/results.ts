@@ -75,6 +75,8 @@ interface FindingFields<R extends Remedy> {
   /** With `endsWithBackup`: the time of the last backup without this problem. Default: the one that a restore takes. */
   readonly lastGoodAt?: Date | undefined;
   readonly waits?: HealthFinding['waits'];
+  /** Becomes a part of the answer for the check's node, also if the finding is `ok`. */
+  readonly dryRun?: Recovery['dryRun'];
 }
 
 /** What one check found about one subject. */

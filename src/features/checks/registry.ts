@@ -41,6 +41,7 @@ import { encryptionCheck, publicKeyCopyCheck, signingCheck } from './machine/key
 import { machineCheck, stateFolderCheck } from './machine/machine.ts';
 import { notificationsCheck } from './machine/notifications.ts';
 import { deploymentCheck } from './nodes/deployment.ts';
+import { dryRunCheck } from './nodes/dry-run.ts';
 import { haltedCheck } from './nodes/halted.ts';
 import { ledgerChecks } from './nodes/ledgers.ts';
 import type { LiveNodes } from './nodes/live-nodes.ts';
@@ -145,6 +146,7 @@ export const CHECKS: readonly (ListedCheck | Omit<ListedCheck, keyof LedgerCheck
   { ...scheduleFitCheck, needs: 'probe' },
   { ...readBackBudgetCheck, needs: 'probe' },
   { ...backgroundRateCheck, needs: 'probe', appliesTo: ({ backgroundRateLimit }) => backgroundRateLimit !== undefined },
+  { ...dryRunCheck, needs: 'config', alarm: 'DRY_RUN_FAILED', forEach: () => true },
   { ...oldNodesCheck, needs: 'config', forEach: () => true },
   ...ledgerChecks,
   { id: 'lightning-replica', title: 'Lightning replica', needs: 'node', alarm: 'REPLICA_FAILING' },

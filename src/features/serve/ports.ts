@@ -18,6 +18,7 @@ import type { FailureRecorder } from './failures.ts';
 import { createAuditJob } from './jobs/audit.ts';
 import { createMembersJob } from './jobs/delivery.ts';
 import { createDeliveryWatch } from './jobs/delivery-watch.ts';
+import { createDryRunJob } from './jobs/dry-runs.ts';
 import { createLockRenewal } from './jobs/locks.ts';
 import { readBackServedNode } from './jobs/read-back.ts';
 import { createRestoreTests } from './jobs/restore-tests.ts';
@@ -83,6 +84,7 @@ export async function prepareServe(base: Context, recordFailure?: FailureRecorde
       ].includes(true),
     retired: createRetiredNodeCare(ctx, recordFailure),
     audit: createAuditJob(ctx, recordFailure),
+    dryRuns: createDryRunJob(ctx, nodes),
     assess: async () => {
       // A new pod starts before it can know that the old one has ended.
       await page(await restartStoppedNodesOrWarn(ctx, clock, warn));

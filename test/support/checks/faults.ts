@@ -5,6 +5,7 @@ import { NetworkName, NodeName, toInstant } from '#core/names.ts';
 import { Captured } from '#core/sets/receipts.ts';
 import { applyNodeRetention } from '#features/prune/retention.ts';
 import { tryRecordResults } from '#features/shared/evidence/evidence.ts';
+import { openDryRunState } from '#features/shared/schedules/dry-runs.ts';
 import { generateAgeIdentity } from '#io/crypto/age.ts';
 import { sha256 } from '#io/crypto/digest.ts';
 import { getProtocol } from '#protocols/registry.ts';
@@ -203,6 +204,15 @@ export const FAULTS: Readonly<Record<string, Fault>> = {
       site.setNodes(node.replace(/ }$/, ', deployment: { compose: { dir: ./gone } } }')),
     ),
     message: /gone does not exist/,
+  },
+  'dry-run': {
+    cause: afterUsers(async (site) => {
+      const at = toInstant(site.now());
+      const failure = { check: 'room', name: 'NoRoomToRestore', message: 'the disk is full', remedy: 'Free space.' };
+      await openDryRunState(await site.load(), 'users').write({ startedAt: at, last: { at, failure, unchecked: [] } });
+    }),
+    message: /weekly dry run failed on \S+ the disk is full/,
+    alarm: 'DRY_RUN_FAILED',
   },
   'start-block': {
     cause: afterUsers(async (site, { node }) => {

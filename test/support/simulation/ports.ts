@@ -25,6 +25,7 @@ import { assertSeparateFolder } from '#features/members/folders.ts';
 import { createDestinationOpener } from '#features/members/open-destination.ts';
 import { readCurrentPosition, withDatabaseSnapshot } from '#features/restore/survey/parts.ts';
 import { createDeadMansSwitchPorts } from '#features/serve/alarms/alarm-setup.ts';
+import { createDryRunJob } from '#features/serve/jobs/dry-runs.ts';
 import { withOnceLock } from '#features/serve/once-lock.ts';
 import { openVolumeJanitor } from '#features/shared/inventory/node-snapshots.ts';
 import { createStateStore, probeStateFolder } from '#features/shared/state.ts';
@@ -113,6 +114,8 @@ function installMachine(): void {
   replaceFunction(openCheckpointsIfOwnVault, () => doNothing);
   // It reads blocks in worker threads. The digests of the files are still compared.
   replaceFunction(createChainVerifier, () => () => async () => ({ findings: [] }));
+  // It makes plans in a real folder.
+  replaceFunction(createDryRunJob, () => () => undefined);
   replaceFunction(listBackupWarnings, () => async () => []);
   replaceFunction(createStateStore, () => (_, name) => {
     const process = running;

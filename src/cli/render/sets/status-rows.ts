@@ -88,6 +88,7 @@ export function formatSummary(
   const parts = [
     `restorable: ${recovery === undefined ? 'unknown' : formatRecovery(recovery)}${formatOverdueSuffix(status, now)}`,
     ...(recovery?.restoreTested === undefined ? [] : [recovery.restoreTested.text]),
+    ...(recovery?.dryRun === undefined ? [] : [recovery.dryRun.text]),
     ...[recovery?.read, recovery?.copied].flatMap((each) => (each?.isImpossible === true ? each.text : [])),
     ...(recovery?.lock === undefined ? [] : [`files ${formatLock(recovery.lock)}`]),
     ...(isPaused ? [PAUSED] : next),
@@ -114,6 +115,8 @@ export const buildRecoveryRows = (
   ['state', formatState(state)],
   ['restorable', recovery && formatRecovery(recovery)],
   ['last tested', recovery && formatConfirmations(recovery)],
+  ['recovery', recovery?.dryRun?.text],
+  ...(recovery?.dryRun?.notChecked ?? []).map((text): StatusRow => ['not checked', text]),
   ['its files', recovery?.lock && formatLock(recovery.lock)],
   ['second copy', recovery?.copied?.text],
   ['next run', isPaused ? PAUSED : recovery && formatNextRun(recovery, now)],

@@ -47,7 +47,7 @@ function isReasonReported({ findings, recovery }: ShownNode): boolean {
 }
 
 function listRecoveryNotes(node: ShownNode): string[] {
-  const { reason, backup, read, restoreTested, copied, lock, counterparties } = node.recovery;
+  const { reason, backup, read, restoreTested, copied, lock, counterparties, dryRun } = node.recovery;
   const notes = [read, restoreTested, copied].flatMap((each) => (each?.isImpossible ? [each.text] : []));
 
   if (reason !== undefined && !isReasonReported(node)) notes.push(reason);
@@ -55,6 +55,7 @@ function listRecoveryNotes(node: ShownNode): string[] {
 
   if (isScheduleOff(node)) notes.push('scheduled backups are off');
   if (lock !== undefined && lock.until === undefined) notes.push('the backup’s files are not locked');
+  if (dryRun !== undefined && !node.findings.some(({ id }) => id === 'dry-run')) notes.push(dryRun.text);
   if (counterparties !== undefined) notes.push(describeCounterpartyCounts(counterparties));
   return notes;
 }

@@ -6,6 +6,7 @@ import { mapConcurrent } from '#io/async/map-concurrent.ts';
 import type { Context } from '../../shared/context.ts';
 import { openKnownBackups } from '../../shared/inventory/known-backups.ts';
 import { openConfigState, readConfigState } from '../../shared/schedules/config-changes.ts';
+import { openDryRunState } from '../../shared/schedules/dry-runs.ts';
 import { openJobFailures } from '../../shared/schedules/job-failures.ts';
 
 const REMEDY = 'Check the disk of the state folder. If the file is damaged, delete it.';
@@ -19,7 +20,7 @@ export async function checkStateNotes(
   nodes: readonly { readonly name: string }[],
 ): Promise<CheckFinding[]> {
   const stores = [
-    ...nodes.map(({ name }) => openKnownBackups(ctx, name)),
+    ...nodes.flatMap(({ name }) => [openKnownBackups(ctx, name), openDryRunState(ctx, name)]),
     openJobFailures(ctx, 'audit'),
     openJobFailures(ctx, 'copy'),
     openConfigState(ctx),

@@ -88,6 +88,7 @@ async function runDueWork(nodes: readonly ServedNode[], ports: ServePorts, signa
   await ports.audit?.(signal);
   // This repairs what the audit has found.
   await ports.retired?.readBack(signal);
+  await ports.dryRuns?.(signal);
 
   return nodes
     .flatMap(({ name }) => slots.filter(({ node }) => node === name))

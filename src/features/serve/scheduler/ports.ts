@@ -16,6 +16,8 @@ export interface ServePorts extends SlotPorts, MonitorPorts {
   readonly retired?: RetiredNodeCare;
   /** Audits the vaults if that is due. Resolves to true if it has. Rejects like `deliver`. */
   readonly audit?: (signal: AbortSignal) => Promise<boolean>;
+  /** Makes the weekly dry runs that are due. Resolves to true if there was one. Rejects like `deliver`. */
+  readonly dryRuns?: ((signal: AbortSignal) => Promise<boolean>) | undefined;
   /** Seconds between the checks, which also follow each run. Default: 5 minutes. */
   readonly checkSeconds?: number;
   /** Seconds between extra pings while all is well. Without it, pings only follow successful runs. */

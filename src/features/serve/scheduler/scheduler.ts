@@ -44,7 +44,7 @@ export async function runScheduler(
     ...nodes.map((node) => runNodeLoop(node, ports, queue, end.signal, onSlotEnded)),
     copies.run(),
     evidence.run(),
-    runAuditLoop(ports, end.signal, monitor.request),
+    ...[ports.audit, ports.dryRuns].map((job) => runHourlyLoop(job, ports, end.signal, monitor.request)),
     runRetiredNodeLoop(ports, end.signal, monitor.request),
     runDeliveryLoop(ports, sealed, end, monitor.request),
     monitor.run(startupCheck.ended, copies.requestMissing),
@@ -60,11 +60,16 @@ export async function runScheduler(
 /** The first look comes soon, but after the backups and copies that were due at the start. */
 const FIRST_AUDIT_SECONDS = 600;
 
-/** Looks every hour whether an audit is due. It runs beside the copies and tests, so that none delays another. */
-async function runAuditLoop({ audit, pause }: ServePorts, signal: AbortSignal, onAudited: () => void): Promise<void> {
-  for (let seconds = FIRST_AUDIT_SECONDS; audit !== undefined; seconds = 3600) {
+/** Looks every hour whether a job is due. It runs beside the copies and tests, so that none delays another. */
+async function runHourlyLoop(
+  job: ServePorts['audit' | 'dryRuns'],
+  { pause }: ServePorts,
+  signal: AbortSignal,
+  onNews: () => void,
+): Promise<void> {
+  for (let seconds = FIRST_AUDIT_SECONDS; job !== undefined; seconds = 3600) {
     await pause(seconds, signal);
-    if (await audit(signal)) onAudited();
+    if (await job(signal)) onNews();
   }
 }
 

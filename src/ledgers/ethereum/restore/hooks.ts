@@ -1,6 +1,7 @@
 import type { RestoreLedger } from '#features/restore/contracts/ledger.ts';
 import { checkRestoredChain } from './check.ts';
 import { testChain } from './drill.ts';
+import { AncientFolderNotEmpty, DatadirNotEmpty } from './errors.ts';
 import { planChainRestore } from './plan.ts';
 import { buildChainRecovery } from './steps.ts';
 import { chainTarget, requireDatadir } from './target.ts';
@@ -16,4 +17,5 @@ export const ethereumRestore: RestoreLedger = {
     data: chainTarget,
     check: checkRestoredChain,
   },
+  presumesLoss: (error) => error instanceof DatadirNotEmpty || error instanceof AncientFolderNotEmpty,
 };
