@@ -34,6 +34,7 @@ import { createTracedStateMachine } from '../steps/workflow-parts.ts';
 import type { Storage } from '../storage/storage.ts';
 import { AbortedRecoveryNotice, createPublishTask, grantNotification } from './notifications.ts';
 import type { RecoveryScope } from './scope.ts';
+import { WeeklyDryRuns } from './weekly-dry-runs.ts';
 
 /** An invocation yields after a minute. The rest is for a call in progress, such as one that wakes an idle probe. */
 const LAMBDA_TIMEOUT = Duration.minutes(10);
@@ -76,6 +77,7 @@ export class RecoveryWorkflow extends Construct {
     });
     grantNotification(stateMachine.role, topic);
     new AbortedRecoveryNotice(this, 'Aborted', stateMachine, topic);
+    new WeeklyDryRuns(this, 'Weekly', step, topic);
     new CfnOutput(this, 'Arn', { value: stateMachine.stateMachineArn });
   }
 }

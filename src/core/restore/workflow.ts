@@ -146,3 +146,13 @@ export const advanceRecovery = defineStep({
   output: z.union([Running, Ended]),
   errors: [],
 });
+
+/** The same Lambda's entry for the weekly dry runs. It checks the first due node whose name sorts after `after`. */
+export const nextWeeklyDryRun = defineStep({
+  name: 'weekly-dry-run',
+  env: advanceRecovery.env,
+  input: z.object({ execution: z.string(), after: z.string() }),
+  /** Empty if no further node is due. */
+  output: z.object({ after: z.string().optional(), notification: Notification.optional() }),
+  errors: [],
+});

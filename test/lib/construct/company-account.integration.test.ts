@@ -70,6 +70,7 @@ test('every end of a recovery is published for mail and chat, also that of a sto
   expect(definitions.filter((each) => /MessageStructure\\":\\"json/.test(each))).toEqual([
     expect.stringContaining('WaitsForPerson'),
     expect.stringContaining('client-markdown'),
+    expect.stringContaining('CheckNextNode'),
   ]);
   template.hasResourceProperties('AWS::Events::Rule', {
     EventPattern: { detail: { status: ['ABORTED', 'TIMED_OUT'] } },

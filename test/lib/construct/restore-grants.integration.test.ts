@@ -314,12 +314,12 @@ describe('the recovery workflow', () => {
     expect(added.map(([, type]) => type.replace('AWS::', '')).toSorted()).toEqual([
       'Events::Rule',
       'Events::Rule',
-      ...Array.from({ length: 4 }, () => 'IAM::Policy'),
-      ...Array.from({ length: 4 }, () => 'IAM::Role'),
+      ...Array.from({ length: 6 }, () => 'IAM::Policy'),
+      ...Array.from({ length: 6 }, () => 'IAM::Role'),
       'Lambda::Function',
-      ...Array.from({ length: 3 }, () => 'Logs::LogGroup'),
-      'StepFunctions::StateMachine',
-      'StepFunctions::StateMachine',
+      ...Array.from({ length: 4 }, () => 'Logs::LogGroup'),
+      'Scheduler::Schedule',
+      ...Array.from({ length: 3 }, () => 'StepFunctions::StateMachine'),
     ]);
     expect(backup.stateMachines.map(({ node }) => node.scope?.node.id)).toContain('Recovery');
   });
@@ -332,9 +332,26 @@ describe('the recovery workflow', () => {
         listStatements(template, type, new RegExp(id))
           .filter((each) => listActions([each]).includes('states:StartExecution'))
           .flatMap(({ Resource }) => Resource)
-          .some((pattern) => /^<.*Recovery(?!.*Aborted)/.test(String(pattern)) || matchesGlob(arn, String(pattern))),
+          .some(
+            (pattern) =>
+              /^<.*Recovery(?!.*(Aborted|Weekly))/.test(String(pattern)) || matchesGlob(arn, String(pattern)),
+          ),
     );
     expect(starters.map(([id]) => id)).toEqual([expect.stringMatching(/^OnCall/)]);
+  });
+
+  test('its schedule may start only a state machine that ignores its input, and calls the entry that checks', () => {
+    const ofSchedule = listStatements(template, 'AWS::IAM::Policy', /RecoveryWeeklyScheduleRole/);
+    expect(ofSchedule).toMatchObject([
+      { Action: 'states:StartExecution', Resource: expect.stringContaining('RecoveryWeeklyStateMachine') },
+    ]);
+
+    const machines = Object.entries(template.findResources('AWS::StepFunctions::StateMachine'));
+    const [, machine] = machines.find(([id]) => id.includes('RecoveryWeekly')) ?? [];
+    const { StartAt, States } = JSON.parse(String(flattenIntrinsics(machine?.['Properties'].DefinitionString)));
+    expect(States[StartAt]).toEqual({ Type: 'Pass', Result: { after: '' }, Next: 'CheckNextNode' });
+    expect(States.CheckNextNode.Parameters).toEqual({ 'execution.$': '$$.Execution.Id', 'after.$': '$.after' });
+    expect(States.Notify.Parameters.TopicArn).not.toMatch(/Pages/);
   });
 
   test('twelve hours of the shortest cycles take under half of the history’s 25,000 events', () => {

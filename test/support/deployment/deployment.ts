@@ -132,6 +132,8 @@ export async function deploy(app: App, options: DeploymentOptions) {
     async fireSchedules(time: string, isDue: (path: string) => boolean): Promise<void> {
       for (const { name, type, path, properties } of resources) {
         if (type !== 'AWS::Scheduler::Schedule' || !isDue(path)) continue;
+        // The local runtime does not have the states of the weekly dry runs.
+        if (path.includes('/Recovery/Weekly/')) continue;
         const { Arn, Input } = properties['Target'];
         const input = JSON.parse(Input.replaceAll('<aws.scheduler.scheduled-time>', time));
         if (Arn.includes(':stateMachine:')) start(Arn, input, `${name}-${Date.parse(time)}`);

@@ -4,6 +4,7 @@ import type { Clock } from '#core/ports.ts';
 import { advanceRecovery, type WorkflowReport } from '#core/restore/workflow.ts';
 import { parseStepInput, parseStepOutput } from '#core/step.ts';
 import { invokeRecovery } from '#features/restore/run/workflow/invoke.ts';
+import { invokeWeeklyDryRun } from '#features/restore/run/workflow/weekly.ts';
 import { LEDGERS } from '#ledgers/table.ts';
 import type { FakeExecution } from '../../fakes/aws/step-functions.ts';
 import { overrideFunction } from '../override.ts';
@@ -88,11 +89,13 @@ export async function startWorkflowStack(options?: Parameters<typeof startStack>
     await executions.start(name, input as object);
     return run.promise;
   };
+  /** One invocation of the weekly dry runs. */
+  const checkNext = (after: string) => invokeWeeklyDryRun({ execution: 'weekly', after }, ports);
   const dispose = async (): Promise<void> => {
     restoreTime();
     await stack[Symbol.asyncDispose]();
   };
-  return { ...stack, lambda, execute, pass, [Symbol.asyncDispose]: dispose };
+  return { ...stack, lambda, execute, checkNext, pass, [Symbol.asyncDispose]: dispose };
 }
 
 export type WorkflowStack = Awaited<ReturnType<typeof startWorkflowStack>>;

@@ -1,3 +1,4 @@
+import { isRecoveredByWorkflow } from '#config/aws/recovery.ts';
 import { type CheckFinding, toFailFinding, toOkFinding, toWarnFinding } from '#core/checks/results.ts';
 import {
   adviseOnDryRun,
@@ -6,6 +7,7 @@ import {
   describeDryRunResult,
   getDryRunOutcome,
 } from '#core/restore/weekly-dry-run.ts';
+import { readLastDryRun } from '#vault/records/dry-runs.ts';
 import { readDryRunState } from '../../shared/schedules/dry-runs.ts';
 import type { Check } from '../check.ts';
 
@@ -15,8 +17,10 @@ export const dryRunCheck: Check = {
   title: 'weekly dry run',
   run: async (ctx) => {
     const findings: CheckFinding[] = [];
-    for (const { name } of [...ctx.setNodes, ...ctx.chains]) {
-      const result = (await readDryRunState(ctx, name))?.last;
+    for (const node of [...ctx.setNodes, ...ctx.chains]) {
+      const { name } = node;
+      const isOnAws = ctx.config.aws?.recoveryWorkflow === true && isRecoveredByWorkflow(node);
+      const result = isOnAws ? await readLastDryRun(ctx.vault, name) : (await readDryRunState(ctx, name))?.last;
       if (result !== undefined) findings.push(toFinding(name, result, ctx.clock.now()));
     }
     return findings;

@@ -98,7 +98,7 @@ async function runInvocation(
   }
 }
 
-async function openJob(
+export async function openJob(
   execution: string,
   { stack, env: lambdaEnv, ledgers, clock, assess, staySeconds, seconds = INVOCATION_SECONDS }: InvocationPorts,
   cwd: string,
