@@ -655,6 +655,19 @@ describe('serve --once', () => {
     expect(await ended).toEqual(new TypeError('a bug'));
   });
 
+  test('serve looks for due dry runs hourly, but not at its start, and a long one delays no backup', async () => {
+    const looks: string[] = [];
+    const dryRuns = async (signal: AbortSignal) => {
+      if (looks.push(time.now().toISOString().slice(11, 16)) === 2) await time.pause(HOUR, signal);
+      return false;
+    };
+    const { time, ports, runs } = server('2026-11-21T06:30Z', {}, { dryRuns });
+    start([node('a')], ports);
+    await time.pass('2026-11-21T10:10Z');
+    expect(looks).toEqual(['06:40', '07:40', '09:40']);
+    expect(runs()).toContainEqual(expect.stringContaining('08:00 '));
+  });
+
   test('serve uploads to consortium members at startup, after each backup, and hourly', async () => {
     const delivered: string[] = [];
     const deliver = async (signal: AbortSignal) => {

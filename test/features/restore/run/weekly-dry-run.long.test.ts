@@ -9,9 +9,11 @@ import { startServerSite } from '#test/support/restore/server-site.ts';
 
 type Site = Awaited<ReturnType<typeof startServerSite>>;
 
-async function check({ stopped, server }: Site) {
+const KEY = { identity: 'identity.txt' };
+
+async function check({ stopped, server }: Site, key: { identity?: string } = {}) {
   const ctx = await loadTestContext({ cwd: dirname(stopped), env: server.env });
-  return runWeeklyDryRun(ctx, { node: 'bank', last: undefined, seconds: 600 });
+  return runWeeklyDryRun(ctx, { node: 'bank', last: undefined, seconds: 600, ...key });
 }
 
 function defineTests(): void {
@@ -31,11 +33,15 @@ function defineTests(): void {
     await site.cli('backup');
     site.server.sql('SELECT pg_sleep(1.1); UPDATE lapi_parameters SET ledger_end = 50');
     site.server.backrest('check');
-    expect(await check(site)).toEqual({ at: expect.any(String), unchecked: [] });
+    expect(await check(site)).toEqual({
+      at: expect.any(String),
+      unchecked: [expect.objectContaining({ isLasting: true })],
+    });
+    expect(await check(site, KEY)).toEqual({ at: expect.any(String), unchecked: [] });
 
     site.server.shell('cat >> host/data/postgresql.auto.conf', "shared_preload_libraries = 'not_installed'\n");
     await site.cli('backup');
-    expect((await check(site))?.failure).toMatchObject({ name: 'StartNeedsMissing' });
+    expect((await check(site, KEY))?.failure).toMatchObject({ name: 'StartNeedsMissing' });
     expect(existsSync(site.stopped)).toBe(false);
   });
 }
