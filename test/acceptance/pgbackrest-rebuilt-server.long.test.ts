@@ -1,5 +1,5 @@
 import { randomUUID } from 'node:crypto';
-import { writeFile } from 'node:fs/promises';
+import { rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { describe, expect, test } from '@jest/globals';
@@ -162,6 +162,37 @@ function suite(): void {
     const [, time = ''] = /--at (\d\S+Z)/.exec(dryRun.stdout) ?? [];
     expect((await cli('restore', 'run', '--fenced', '--at', time)).json()).toMatchObject({ code: 'WAITING' });
     expect(server.sql('SELECT ledger_end FROM lapi_parameters')).toBe('5000');
+  });
+
+  test.each([
+    ['participant', 'DROP SCHEMA public CASCADE'],
+    ['postgres', 'DROP DATABASE participant'],
+  ])('in %s, %s is refused before the stop, and the page’s command brings the node back', async (database, sql) => {
+    await using site = await startSite();
+    const { server, cli } = site;
+    await site.takeBaseBackup();
+    server.sql('INSERT INTO ledger VALUES (2, 2)');
+    expect(await cli('backup')).toMatchObject({ exit: 0 });
+    await site.archiveCommit();
+    server.shell(`psql -h 127.0.0.1 -p ${server.port} -U postgres -c '${sql}' ${database}`);
+    server.backrest('check');
+
+    const findCommand = (text: string) => /`ledgerhold (restore run --node bank --at \S+Z)`/.exec(text)?.[1] ?? '';
+    const refusal = await cli('restore', 'run', '--fenced');
+    expect(refusal.json()).toMatchObject({ error: { name: 'ConditionFailed' } });
+    await cli('backup');
+    const command = findCommand((await cli('status')).stdout);
+    expect(findCommand(refusal.stdout)).toBe(command);
+
+    expect((await cli(...command.split(' '), '--fenced')).json()).toMatchObject({ code: 'WAITING' });
+    expect(server.sql('SELECT count(*) FROM ledger')).toBe('2');
+  });
+
+  test('the log restores a running server whose vault was lost', async () => {
+    await using site = await startSite();
+    await site.takeBaseBackup();
+    await rm(join(site.cwd, 'vault'), { recursive: true });
+    expect((await site.cli('restore', 'run', '--fenced')).json()).toMatchObject({ code: 'WAITING' });
   });
 
   test('the log of an empty server of a newer version does not count', async () => {

@@ -10,6 +10,7 @@ import { isKeyOfKind } from '../layout/parse-key.ts';
 import { readDocument } from '../logs/documents.ts';
 import { readReceipts } from '../logs/manifests.ts';
 import { readRestoreLog } from '../sets/backup-guard.ts';
+import { type AdvicePorts, adviseTimeIfLogged } from '../sets/last-seen.ts';
 import { readManifestsNewestFirst } from '../sets/newest.ts';
 
 /** A capture fails with these if its database is empty or gone, but also if the config names the wrong one. */
@@ -19,7 +20,8 @@ const EMPTY_DATABASE_ERRORS: readonly unknown[] = ['WrongDatabase', 'NoSuchDatab
  * Reports a failed run that has found no position in a database that had one. The error does not say which capture has
  * failed, so each unfinished one must have the address that it had in the newest backup.
  */
-export async function findLostDatabase(vault: Vault, failed: Lease): Promise<CheckFinding | undefined> {
+export async function findLostDatabase(ports: AdvicePorts, failed: Lease): Promise<CheckFinding | undefined> {
+  const { vault } = ports;
   const { node, error } = failed;
   if (!EMPTY_DATABASE_ERRORS.includes(error?.name)) return undefined;
 
@@ -27,12 +29,16 @@ export async function findLostDatabase(vault: Vault, failed: Lease): Promise<Che
   const restores = await readRestoreLog(vault, node);
   if (restores.some(({ at }) => Date.parse(at) > Date.parse(failed.at))) return undefined;
 
-  const backup = await findBackupWithPosition(vault, node, await readUnfinishedCaptures(vault, failed));
+  const captures = await readUnfinishedCaptures(vault, failed);
+  const backup = await findBackupWithPosition(vault, node, captures);
   if (backup === undefined) return undefined;
 
   const id = formatSetId(node, backup.seq);
   const text = `${node} has lost a database that ${id} has: ${error?.message}`;
-  const remedy = `Run \`ledgerhold restore run --node ${node}\`. If the data has only moved, correct the config, and run \`ledgerhold backup --node ${node}\`.`;
+  const components = captures.map(({ component }) => component);
+  const recover =
+    (await adviseTimeIfLogged(ports, backup, components)) ?? `Run \`ledgerhold restore run --node ${node}\`.`;
+  const remedy = `${recover} If the data has only moved, correct the config, and run \`ledgerhold backup --node ${node}\`.`;
   return { ...toFailFinding('DATABASE_LOST', text, remedy), alarm: 'NODE_WENT_BACK', occurrence: `lost after ${id}` };
 }
 

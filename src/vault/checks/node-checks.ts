@@ -19,8 +19,10 @@ import { formatSeconds } from '#core/time/format-seconds.ts';
 import { isInFuture } from '#core/time/future.ts';
 import { getLossLimitSeconds } from '#core/time/loss-limit.ts';
 import type { Finding } from '#core/verify/proof.ts';
+import { mapConcurrent } from '#io/async/map-concurrent.ts';
 import { findObservedSplit, findRecentFinalBlockReplacement } from '../chain/observations.ts';
 import { buildBackupGuardFromRestoreLog } from '../sets/backup-guard.ts';
+import { adviseTimeBeforeFall } from '../sets/last-seen.ts';
 import { findLastFailure } from '../sets/newest-attempt.ts';
 import { readOpenRollbacks } from '../sets/rollbacks.ts';
 import { commitmentsCheck } from './commitments.ts';
@@ -280,7 +282,7 @@ async function findFailedRun(node: CheckedNode, inspector: Inspector): Promise<C
   } = lease.error;
   // A stack mails this text. The execution's history has the whole error.
   const quoted = isOnAws ? omitThirdPartyMessage(name, message) : message;
-  const lost = await findLostDatabase(inspector.vault, lease);
+  const lost = await findLostDatabase(inspector, lease);
   // Only a warning, because the cause may be mended by now. A run that a person stopped raises no alarm.
   const finding = toWarnFinding(
     'BACKUP_FAILED',
@@ -401,9 +403,9 @@ const rollbackCheck: VaultCheck = {
   needs: 'vault',
   alarm: 'NODE_WENT_BACK',
   appliesTo: ({ kind }) => kind === 'sets',
-  run: async ({ name }, { vault }) =>
-    (await readOpenRollbacks(vault, name)).map((rollback) => {
-      const { message, remedy } = describeRollback(rollback);
+  run: async ({ name }, inspector) =>
+    mapConcurrent(await readOpenRollbacks(inspector.vault, name), async (rollback) => {
+      const { message, remedy } = describeRollback(rollback, await adviseTimeBeforeFall(inspector, rollback));
       if (isProvisional(rollback)) return toWarnFinding('REPLACEMENT_UNCONFIRMED', message, remedy);
       return { ...toFailFinding('NODE_WENT_BACK', message, remedy), occurrence: String(rollback.seq) };
     }),

@@ -7,6 +7,7 @@ import { readManifestIfIntact } from '../logs/manifests.ts';
 import { readOrAddFinding } from '../logs/verify-log.ts';
 import { readRestoreLog } from './backup-guard.ts';
 import { omitUnusedRestores, readTimelines } from './discarded.ts';
+import { roundUpToSecond } from './last-seen.ts';
 import { readOpenRollbacks } from './rollbacks.ts';
 
 // A fall is a rollback of a node's position. The states that continue from it lack what the last backup before it has.
@@ -32,7 +33,8 @@ export async function listFallsOfStates(vault: Vault, node: string, states: Stat
     const { after, until } = await readFallPeriod(vault, fall);
     const continuesFromFall = ({ component }: { readonly component: string }): boolean => {
       const time = states.get(component);
-      if (time === undefined || time <= after) return false;
+      // The time that is advised for the kept backup may be the second after its seal.
+      if (time === undefined || time <= after || time === roundUpToSecond(after)) return false;
       return timelines.get(component)?.findDivergence(Math.min(until, time), time) === undefined;
     };
     if (fall.drops.some(continuesFromFall)) found.push(fall);

@@ -24,6 +24,8 @@ export interface FakeArchive {
   readonly hasLostRepo?: boolean;
   /** When its server was created. Default: `info` names no server. */
   readonly createdAt?: number;
+  /** A server that has had the stanza since. Its log has the same files, and it may have the same backups. */
+  readonly successor?: { readonly createdAt: number; readonly hasBackups: boolean };
   /** Replaces what `info` answers. */
   readonly info?: unknown;
 }
@@ -79,6 +81,13 @@ export async function writeFakeBackrest(folder: string, archive: FakeArchive): P
       timestamp: { stop: stop / 1000 },
     })),
   };
+  if (archive.successor !== undefined) {
+    const { createdAt, hasBackups } = archive.successor;
+    const next = { ...database, id: 2 };
+    info.db.push({ ...next, version: '15', 'system-id': (createdAt / 1000) * 2 ** 32 });
+    info.archive.push(...info.archive.map((log) => ({ ...log, id: '15-2', database: next })));
+    if (hasBackups) info.backup.push(...info.backup.map((each) => ({ ...each, label: 'later', database: next })));
+  }
   const getTime = (path: string) => (storedAt[path] ?? archive.storedAt ?? Date.UTC(2100, 0)) / 1000;
   const listing = Object.fromEntries(Object.keys(files).map((path) => [path, { type: 'file', time: getTime(path) }]));
   const answers = { info: JSON.stringify(archive.info ?? [info]), listing: JSON.stringify(listing) };
@@ -92,7 +101,7 @@ for last; do :; done
 case "$*" in
   *' info '*) cat info ;;
   *' repo-ls '*) cat listing ;;
-  *' repo-get '*) cat "\${last#*/15-1/}" ;;
+  *' repo-get '*) cat "\${last#*/15-?/}" ;;
 esac
 `;
   await writeFile(join(folder, 'pgbackrest'), script, { mode: 0o755 });

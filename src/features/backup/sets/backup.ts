@@ -7,9 +7,11 @@ import { listUnusedDumpJobs } from '#core/sets/dump-jobs.ts';
 import { listNotStarted } from '#core/sets/generations.ts';
 import { describeRollback } from '#core/sets/rollback.ts';
 import { listUnretainedSnapshots, RETAIN_REMEDY } from '#core/sets/volumes.ts';
+import { mapConcurrent } from '#io/async/map-concurrent.ts';
 import { listUnreadDumps } from '#io/postgres/dumps/dump.ts';
 import type { Reduced } from '#protocols/contracts/ledger.ts';
-import { getSetLedger } from '#protocols/registry.ts';
+import { getProtocol, getSetLedger } from '#protocols/registry.ts';
+import { adviseTimeBeforeFall } from '#vault/sets/last-seen.ts';
 import { readOpenRollbacks } from '#vault/sets/rollbacks.ts';
 import type { Context } from '../../shared/context.ts';
 import { createNodePorts } from '../../shared/ledgers/ledger-ports.ts';
@@ -172,5 +174,9 @@ async function listSetRisks(
 /** Every backup repeats these warnings until a person accepts the rollback. */
 async function listRollbackWarnings({ vault, manifest }: BackupResult): Promise<string[]> {
   const rollbacks = await readOpenRollbacks(vault, manifest.value.node);
-  return rollbacks.map(describeRollback).map(({ message, remedy }) => `${message}. ${remedy}`);
+  return mapConcurrent(rollbacks, async (rollback) => {
+    const byLog = await adviseTimeBeforeFall({ vault, lookupProtocol: getProtocol }, rollback);
+    const { message, remedy } = describeRollback(rollback, byLog);
+    return `${message}. ${remedy}`;
+  });
 }

@@ -5,9 +5,11 @@ import type { Point } from '#core/restore/points.ts';
 import type { LoggedServer } from '#core/restore/server-steps.ts';
 import { formatPositionDrop, type Rollback } from '#core/sets/rollback.ts';
 import { ColdObject, type Vault } from '#core/vault.ts';
+import { getProtocol } from '#protocols/registry.ts';
 import { readManifestIfIntact } from '#vault/logs/manifests.ts';
 import type { Backup } from '#vault/sets/catalogue.ts';
 import { listFallsOfStates, type StateTimes } from '#vault/sets/falls.ts';
+import { adviseTimeBeforeFall } from '#vault/sets/last-seen.ts';
 import { readSetRecoveryPoint } from '#vault/sets/recovery-point.ts';
 import type { RestorePlanRequest } from '../contracts/request.ts';
 import type { ConfiguredPart } from '../survey/parts.ts';
@@ -61,7 +63,8 @@ export async function assertNoUnchosenFall(
 ): Promise<void> {
   if (hasChosenState(request)) return;
   const falls = await listFallsOfStates(vault, state.node, state.times);
-  if (falls.length === 0) return;
+  const [oldest] = falls;
+  if (oldest === undefined) return;
 
   const isNetwork = request.lost !== undefined;
   const earlier = await Promise.all(falls.map((fall) => describeKeptBackup(vault, fall, isNetwork)));
@@ -70,9 +73,16 @@ export async function assertNoUnchosenFall(
   const options = choices.map(({ name, option }) => `\`${option}\` for ${name}`);
   const instead = request.at === undefined ? '' : ' in place of `--at latest`';
 
+  // The page has the same command, which stands for the first option.
+  const byLog = await adviseTimeBeforeFall({ vault, lookupProtocol: getProtocol }, oldest, request.lost);
+  const advice =
+    byLog === undefined
+      ? `Run this again with ${options.join(', or ')}`
+      : `${byLog} Otherwise, run this again with ${options.slice(1).join(', or ')}`;
+
   throw new FallNotAccepted(
     [`${state.node} has gone back without a recorded restore: ${formatDrops(falls)}`, ...losses].join('. '),
-    `Run this again with ${options.join(', or ')}${instead}. If the node was meant to go back, run \`ledgerhold accept-rollback --node ${state.node}\` first instead.`,
+    `${advice}${instead}. If the node was meant to go back, run \`ledgerhold accept-rollback --node ${state.node}\` first instead.`,
   );
 }
 

@@ -171,7 +171,8 @@ const IDLE_CLUSTER_WAIT_MS = 600_000;
 
 /**
  * A log must pass the node's stop, because not every commit is a ledger event. The log of an idle cluster may not
- * grow, so after a wait it must only pass the last event, and the result lists the later commits as unchecked.
+ * grow, so after a wait it must only pass the last event, if one is known: an app has no event times. The result lists
+ * the later commits as unchecked.
  */
 async function checkLastCommitsLogged(run: RunState, parts: readonly ConfiguredPart[]): Promise<StepCheck> {
   const { ctx, notes } = run;
@@ -200,7 +201,7 @@ async function checkLastCommitsLogged(run: RunState, parts: readonly ConfiguredP
     if (isLogged(needed)) continue;
 
     const isIdle = isInCluster(part) && window.now - stoppedAt >= IDLE_CLUSTER_WAIT_MS;
-    if (isIdle && lastEvent !== undefined && isLogged(lastEvent)) {
+    if (isIdle && (lastEvent === undefined || isLogged(lastEvent))) {
       const end = formatIsoSeconds(window.to);
       notes.set(UNMADE_CHECK, checkId, `Make sure that ${part.id} had no commit after ${end}, where its log ends`);
       continue;

@@ -26,12 +26,12 @@ import { pickAccessBeyondPlan } from '../shared/commands.ts';
 import { START_AGAIN } from '../shared/conditions.ts';
 import { isOverruled } from '../shared/confirmations.ts';
 import { ConditionFailed } from '../shared/run-errors.ts';
-import { isUnread } from '../shared/unread.ts';
+import { isUnread, readUnlessVaultLost } from '../shared/unread.ts';
 import { describeStepsForOutsideMembers, OUTSIDE_MEMBERS_TITLE } from '../shared/wording.ts';
 import { compareNetworkPositions, type NetworkComparison } from '../survey/compare-positions.ts';
-import { assertNotBehindBackup } from '../survey/fallen-log.ts';
+import { assertNoLoggedLoss, type LoggedState, listLoggedLosses, readLoggedDatabase } from '../survey/fallen-log.ts';
 import { findConflictsWithUnrestoredDatabases } from '../survey/other-nodes.ts';
-import { listConfiguredDatabasesWithInvariants } from '../survey/parts.ts';
+import { type ConfiguredPart, listConfiguredDatabasesWithInvariants } from '../survey/parts.ts';
 import { checkPlan, listComparedParts, omitManualComponents } from './check-restore.ts';
 import { hasPositions, type Position, readPositions } from './moving.ts';
 
@@ -111,14 +111,17 @@ async function noteRestoredState(
 ): Promise<void> {
   const failures: LedgerholdError[] = [];
   for (const node of nodes) {
-    const read = await tryRead(() => readPositions(run.ctx, node));
+    const read = await tryRead(async () => {
+      if (!('moves' in plan)) await assertLogsReachBackups(run, plan, node);
+      return readPositions(run.ctx, node);
+    });
+    if (read.failure instanceof ConditionFailed) throw read.failure;
     if (read.failure !== undefined) {
       failures.push(read.failure);
       continue;
     }
 
     await assertBackedUpIdentities(run, node, read.value);
-    if (!('moves' in plan)) await assertLogsReachBackups(run, plan, node, read.value);
     for (const { id, sum, identity, counters } of read.value) {
       run.notes.getOrSet(COMPARED_POSITION, id, sum);
       run.notes.getOrSet(COMPARED_IDENTITY, id, identity);
@@ -139,7 +142,8 @@ async function assertBackedUpIdentities(
   positions: readonly Position[],
 ): Promise<void> {
   const { name } = node;
-  const newest = await findNewestManifest(await run.ctx.openVault(), name);
+  const { openVault } = run.ctx;
+  const newest = await readUnlessVaultLost(openVault, async () => findNewestManifest(await openVault(), name));
   for (const { component } of node.parts) {
     const found = positions.find(({ id }) => id === `${name}/${component}`)?.identity ?? '';
     const known = [findSetOf(node, component)?.manifest, newest].flatMap(
@@ -158,25 +162,29 @@ async function assertBackedUpIdentities(
   }
 }
 
-async function assertLogsReachBackups(
-  run: RunState,
-  plan: DatabasePlan,
-  recovered: RecoveredNode,
-  positions: readonly Position[],
-): Promise<void> {
-  const readComponent = async (name: string) => {
-    const database = openRestoredDatabases(run.ctx, recovered).find(({ component }) => component === name);
-    const reading = database && recovered.protocol.positions.read(database.role, await database.readPositions());
-    return reading?.status === 'known' ? reading : undefined;
+/** Each database that comes from a log must have what the last backup before its time has. */
+async function assertLogsReachBackups(run: RunState, plan: DatabasePlan, node: RecoveredNode): Promise<void> {
+  const databases = openRestoredDatabases(run.ctx, node);
+  const readPart = async (part: ConfiguredPart) => {
+    const database = databases.find(({ component }) => component === part.component);
+    return database && readLoggedDatabase(part, database.readPositions).catch(ignoreUnseen);
   };
 
-  for (const { node, component, choice } of plan.parts) {
-    const reading = positions.find(({ id }) => id === `${node}/${component}`)?.reading;
-    if (choice.kind !== 'time' || reading === undefined) continue;
+  const choices = listPlannedChoices(plan);
+  const states: LoggedState[] = [];
+  for (const part of listConfiguredDatabasesWithInvariants(run.ctx)) {
+    const choice = choices.get(part.id);
+    if (part.node !== node.name || choice?.kind !== 'time') continue;
 
-    const state = { node, component, at: Date.parse(choice.at), reading };
-    await assertNotBehindBackup(run, state, 'after-replay', readComponent);
+    const found = await readPart(part);
+    if (found !== undefined) states.push({ part, at: Date.parse(choice.at), found });
   }
+  assertNoLoggedLoss(run, await listLoggedLosses(run, states, readPart), 'after-replay');
+}
+
+/** A person answers at the comparison for a database in RDS that this runner cannot reach. */
+function ignoreUnseen(error: unknown): undefined {
+  if (!(error instanceof DatabaseUnseen) || isUnread(error)) throw error;
 }
 
 /** What the comparison has shown, read again: each database is the node's own, and none is ahead of its source. */

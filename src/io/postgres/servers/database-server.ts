@@ -172,7 +172,7 @@ export async function withDatabaseServer<T>(
 }
 
 /** Connects to `postgres`, or else `template1`. Every server has one of them, unless somebody dropped both. */
-async function openMaintenanceSession(connection: Connection, options: ToolOptions): Promise<OwnedSession> {
+export async function openMaintenanceSession(connection: Connection, options: ToolOptions): Promise<OwnedSession> {
   const open = (database: string) => openSession({ ...connection, database }, options);
   return (await open('postgres').catch(ignoreError(NoSuchDatabase))) ?? open('template1');
 }

@@ -15,6 +15,7 @@ import {
   hasSteppedBackOver,
   type LaterCommitInBackup,
 } from './recovery-target.ts';
+import { listLogsOfRepositories } from './stanza-servers.ts';
 import { estimateLastCommit, findSegmentIndex, openSegmentSource, readLogTail, type StoredLog } from './stored-log.ts';
 import { findContiguousSegmentRuns, parseTimelineHistory, parseTimelineId, type WalTimeline } from './timelines.ts';
 
@@ -81,8 +82,8 @@ interface RepositorySpan extends Span, BackupsWithLog, Pick<Archive, 'completeUn
 export async function readArchiveRecoverableSpans(backrest: Backrest, chosenTimeline?: number): Promise<Archive> {
   const info = await backrest.readInfo();
   // After a server upgrade a repository has several WAL archives, of which the last is in use.
-  const logs = info.archive.filter(({ max }) => max !== null).toSorted((a, b) => a.database.id - b.database.id);
-  const current = [...new Map(logs.map((log) => [log.database['repo-key'], log])).values()];
+  const logs = listLogsOfRepositories(info);
+  const current = logs.flatMap((ofRepository) => ofRepository.slice(-1));
   if (current.length === 0) throw new ArchiveLost(backrest.stanza, 'it has no logs');
   const major = Math.max(...current.map(({ id }) => Number.parseInt(id, 10)));
   const inUse = current.filter(({ id }) => Number.parseInt(id, 10) === major);
@@ -107,7 +108,7 @@ export async function readArchiveRecoverableSpans(backrest: Backrest, chosenTime
     last;
   return {
     major,
-    server: findArchivingServer(info, logs, last.repo),
+    server: findArchivingServer(info, logs.flat(), last.repo),
     spans: spans.map(({ from, to, missing, unread, unreadUntil }) => ({ from, to, missing, unread, unreadUntil })),
     to: last.to,
     completeUntil: last.completeUntil,

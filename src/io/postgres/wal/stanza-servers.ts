@@ -4,7 +4,7 @@ import type { Info } from './backrest.ts';
 // After `stanza-upgrade`, a repository has one log for each server that has had the stanza. Only the last one grows.
 
 /** For each repository: its logs that have segments, oldest first. */
-function listLogsOfRepositories({ archive }: Info): Info['archive'][] {
+export function listLogsOfRepositories({ archive }: Info): Info['archive'][] {
   const logs = archive.filter(({ max }) => max !== null).toSorted((a, b) => a.database.id - b.database.id);
   return [...Map.groupBy(logs, ({ database }) => database['repo-key']).values()];
 }

@@ -41,7 +41,7 @@ const HOST = {
 let host = HOST;
 let chosen = { points: new Map<string, object>(), staying: new Set<string>() };
 const LOG_END = 60_000;
-let lastEvent = 0;
+let lastEvent: number | undefined;
 let timeInRds = LOG_END;
 mockSource('aws/snapshots/open', {
   fetchRdsRestoreWindow: async () => ({ from: 0, to: LOG_END, now: timeInRds }),
@@ -377,11 +377,13 @@ describe('the points of a sequencer in RDS, whose participant survives,', () => 
     ['rdsCluster', 600_000, 1001, 'done', ['last-commits-sync/sequencer']],
     ['rdsCluster', 600_000, 1000, 'not-done', []],
     ['rds', 600_000, 1001, 'not-done', []],
+    ['rdsCluster', 599_999, undefined, 'not-done', []],
+    ['rdsCluster', 600_000, undefined, 'done', ['last-commits-sync/sequencer']],
   ])(
-    'wait for a log (%s) that ends at the stop, %i ms later, if it is %i ms past the event: %s',
+    'wait for a log (%s) that ends at the stop, %i ms later, if it is %s ms past the event: %s',
     async (kind, waited, event, state, unchecked) => {
       const steps = await buildSteps(false, kind);
-      lastEvent = LOG_END - event;
+      lastEvent = event === undefined ? undefined : LOG_END - event;
       timeInRds = LOG_END + waited;
       const mark = JSON.stringify({ position: '1', rows: 1, eventAt: lastEvent });
       const notes = openNotes({ notes: { 'stopped sync': String(LOG_END), 'writes sync/sequencer': mark } });

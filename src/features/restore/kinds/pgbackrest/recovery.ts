@@ -82,10 +82,8 @@ export function buildServerSteps({ source, plan, nodes, down, reviewPoints }: Re
   const withoutBackups = servers.filter(
     ({ part, seq }) => seq === undefined && part.config && !getDatabaseRepositories(part.config).has(part.component),
   );
-  const toLogEnd = recoveries.flatMap(({ logEnd, parts }) => (logEnd === undefined ? [] : parts));
-  const inspected = configured.filter(({ id }) => toLogEnd.includes(id));
   return {
-    inspect: (run) => inspectLogEnds(run, inspected),
+    inspect: (run) => inspectLogEnds(run, servers),
     check: steps.map(({ check }) => check),
     restored: [
       ...steps.flatMap(({ promote }) => [

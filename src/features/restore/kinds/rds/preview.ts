@@ -1,18 +1,15 @@
 import { LedgerholdError } from '#core/errors.ts';
 import { listRdsTargets } from '#core/restore/rds.ts';
 import { cannotTell, DONE } from '#core/restore/steps.ts';
-import type { Reading } from '#core/sets/positions.ts';
 import type { Context } from '#features/shared/context.ts';
 import { openRdsDatabase } from '#features/shared/databases/database-readers.ts';
 import { findRdsTarget, isRunningInRds } from '#features/shared/databases/rds-database.ts';
 import { mapConcurrent } from '#io/async/map-concurrent.ts';
 import { NoSuchDatabase } from '#io/postgres/errors.ts';
-import { getProtocol } from '#protocols/registry.ts';
 import type { Recovering } from '../../contracts/kind.ts';
 import type { Inspection, PlannedSet, RunState } from '../../contracts/recovery.ts';
-import { ConditionFailed } from '../../shared/run-errors.ts';
-import { retryUnread } from '../../shared/unread.ts';
-import { assertNotBehindBackup } from '../../survey/fallen-log.ts';
+import { readOrWarn } from '../../shared/unread.ts';
+import { assertNoLoggedLoss, type LoggedState, listLoggedLosses, readLoggedDatabase } from '../../survey/fallen-log.ts';
 import {
   type ConfiguredPart,
   listAffectedDatabases,
@@ -30,7 +27,7 @@ export async function inspectRdsAccess(run: RunState, { source, sets }: Recoveri
   );
   const compared = listAffectedDatabases(listConfiguredDatabasesWithInvariants(ctx), restored);
   const inRds = compared.filter(({ config, component }) => config.components[component]?.postgres === undefined);
-  if (source.options?.points?.at === 'latest') for (const part of inRds) await assertLogEndUsable(run, part, sets);
+  if (source.options?.points?.at === 'latest') await assertLogEndsUsable(run, inRds, sets);
   const results = [
     await inspectPermissions(run, plans),
     await inspectSettings(run, plans, source.options?.classes),
@@ -73,32 +70,16 @@ async function inspectDatabase(ctx: Context, part: ConfiguredPart, isReplaced: b
 }
 
 /** The end of a log is its database as it is now, so it would repeat the loss of the data or of the identity. */
-async function assertLogEndUsable(run: RunState, part: ConfiguredPart, sets: readonly PlannedSet[]): Promise<void> {
-  const { ctx, done } = run;
-  const { id, node, component, role, config } = part;
-  const set = sets.find(({ plan }) => plan.node === node && findRdsTarget(plan, component)?.log !== undefined);
-  if (set === undefined || done?.includes(`identity-${node}`) === true) return;
-  const backedUp = set.manifest.facts[`${component}.identity`];
-  let loss: string | undefined;
-  let present: Reading | undefined;
-  try {
-    const reading = getProtocol(config.protocol).positions.read(
-      role,
-      await retryUnread(ctx, openRdsDatabase(ctx, part).readPositions),
-    );
-    if (reading.status === 'known') present = reading;
-    const identity = reading.status === 'known' ? reading.identity : undefined;
-    if (reading.status === 'refused') loss = `its database has lost them: ${reading.reason}`;
-    else if (backedUp !== undefined && identity !== backedUp) loss = `its database lacks the identity ${backedUp}`;
-  } catch (error) {
-    if (!(error instanceof LedgerholdError)) throw error;
-    // Unless a backup has read the database, its name in the config may be wrong.
-    if (error.cause instanceof NoSuchDatabase && backedUp !== undefined) loss = 'its database was dropped';
+async function assertLogEndsUsable(run: RunState, parts: readonly ConfiguredPart[], sets: readonly PlannedSet[]) {
+  const { ctx } = run;
+  const isFromLog = ({ node, component }: ConfiguredPart): boolean =>
+    sets.some(({ plan }) => plan.node === node && findRdsTarget(plan, component)?.log !== undefined);
+
+  const states: LoggedState[] = [];
+  for (const part of parts.filter(isFromLog)) {
+    const read = () => readLoggedDatabase(part, openRdsDatabase(ctx, part).readPositions);
+    const found = await readOrWarn(ctx, `the position of ${part.id}`, read);
+    if (found !== undefined) states.push({ part, at: ctx.clock.now().getTime(), found });
   }
-  if (loss === undefined) {
-    const at = ctx.clock.now().getTime();
-    return present && assertNotBehindBackup(run, { node, component, at, reading: present }, 'before-stop');
-  }
-  const remedy = `Add --at TIME with a time before the loss, or --set latest for the newest backup. Only if you want the present state, add --done identity-${node}.`;
-  throw new ConditionFailed({ title: `the end of the log has the data of ${id}`, remedy }, loss);
+  assertNoLoggedLoss(run, await listLoggedLosses(run, states), 'before-stop');
 }
