@@ -2,7 +2,8 @@ import { isInRepository } from '../kinds/kinds.ts';
 import type { Instant } from '../names.ts';
 import { DAY_SECONDS } from '../time/schedule.ts';
 import { getBytesReadToday, MAX_READ_RANGES } from './due.ts';
-import { type Evidence, type KeyTest, NO_EVIDENCE, type ReadRange, type Result } from './record.ts';
+import { listOpenFaults } from './open-faults.ts';
+import { type Damage, type Evidence, type KeyTest, NO_EVIDENCE, type ReadRange, type Result } from './record.ts';
 
 /** These limits keep a record small, however long the history is. */
 const MAX_DAMAGE_PER_BACKUP = 20;
@@ -50,23 +51,24 @@ function add(evidence: Evidence, result: Result, at: Instant): Evidence {
       const [from, to] = 'seq' in result ? [result.seq, result.seq] : result.blocks;
       const files = new Set(result.kind === 'read' ? result.files : []);
       const ranges = [...cutOut(read[vault], from, to), ...(result.kind === 'read' ? [{ from, to, at }] : [])];
+      const kind = result.kind === 'read' ? 'read' : 'removed';
+      const covers = (each: Damage) =>
+        each.vault === vault &&
+        !(kind === 'read' && isInRepository(each.file)) &&
+        (files.has(each.file) || ('seq' in result && each.seq === result.seq));
       return {
         ...evidence,
         read: { ...read, [vault]: ranges },
-        damage: damage.filter(
-          (each) =>
-            each.vault !== vault ||
-            (result.kind === 'read' && isInRepository(each.file)) ||
-            !(files.has(each.file) || ('seq' in result && each.seq === result.seq)),
-        ),
+        damage: listOpenFaults(damage, 'damaged', { kind, covers }),
       };
     }
     case 'repository-read': {
       const { seq } = result;
+      const covers = (each: Damage) => each.seq === seq && isInRepository(each.file);
       return {
         ...evidence,
         repositoryRead: [...cutOut(repositoryRead, seq, seq), { from: seq, to: seq, at }],
-        damage: damage.filter((each) => each.seq !== seq || !isInRepository(each.file)),
+        damage: listOpenFaults(damage, 'damaged', { kind: 'read', covers }),
       };
     }
     case 'repository-damage': {
@@ -109,11 +111,13 @@ function add(evidence: Evidence, result: Result, at: Instant): Evidence {
     case 'restore': {
       const { seq, failure, data } = result;
       const test = { seq, ...(failure !== undefined && { failure: shorten(failure) }), ...(data && { data }), at };
+      // A new failure replaces the earlier result too, so the backup keeps its mark.
+      const others = listOpenFaults(restores, 'unloadable', { kind: 'loaded', covers: (each) => each.seq === seq });
       return {
         ...evidence,
         // What it builds on may have rotted since it was read.
         ...(data && { repositoryRead: [] }),
-        restores: [...restores.filter((each) => each.seq !== seq), test].sort((a, b) => a.seq - b.seq),
+        restores: [...others, test].sort((a, b) => a.seq - b.seq),
       };
     }
     case 'bytes-read-back': {
