@@ -1,3 +1,4 @@
+import { expect, test } from '@jest/globals';
 import { type FaultKind, listOpenFaults, type ProofKind } from '#core/evidence/open-faults.ts';
 
 const isEnded = (fault: FaultKind, kind: ProofKind): boolean =>
