@@ -34,12 +34,13 @@ export async function run(
 ): Promise<OutputOf<typeof deliverMember>> {
   const found = (await readMember(ports.vault, id))?.value;
   if (found === undefined || !ports.serves(found)) return { outcome: 'off', more: false, objects: 0 };
+  // The check of a large copy uses a part of the time.
+  const until = new Date(ports.clock.now().getTime() + ports.timeBudgetMs);
   const shouldCheck = isAwaited(found) || isDestinationCheckDue(found, ports.clock.now());
   const member = shouldCheck ? await checkMemberDestination(ports, found) : found;
   if (typeof member === 'string') return { outcome: member, more: member === 'off', objects: 0 };
   if (findStoppingFault(found) === undefined && findStoppingFault(member) !== undefined)
     await reportSuspension(ports, id);
-  const until = new Date(ports.clock.now().getTime() + ports.timeBudgetMs);
   const work = { ...ports, signal: AbortSignal.any([]) };
   const { outcome, objects, damages } = await deliverFiles(work, member, until);
   // A damaged chain does not stop the others. The execution fails at the end, after all valid files were delivered

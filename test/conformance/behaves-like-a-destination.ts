@@ -197,6 +197,13 @@ function testReadBack(subject: () => DestinationUnderTest): void {
     const read = await destination.read?.('read/back', never);
     expect(Buffer.concat(await Array.fromAsync(read ?? []))).toEqual(toBytes('read me'));
     expect(await destination.read?.('read/absent', never)).toBeUndefined();
+
+    expect(await destination.readSize?.('read/back', never)).toBe(7);
+    expect(await destination.readSize?.('read/absent', never)).toBeUndefined();
+    if (destination.list === undefined) return;
+    expect(await Array.fromAsync(destination.list())).toContainEqual(
+      expect.objectContaining({ key: 'read/back', size: 7 }),
+    );
   });
 }
 

@@ -321,7 +321,7 @@ describeWithEmulator('ministack', 'npm run demo:aws --keep', () => {
         expect(await countManifests()).toBe(0);
 
         await press('Start deliveries', 'bank-a receives the backups');
-        await panel('Deliveries').getByText('Has everything').waitFor();
+        await panel('Deliveries').getByText('All delivered').waitFor();
         await panel('Files').getByText('Delivered', { exact: true }).waitFor();
         expect(await countManifests()).toBe(1);
         await press('Verify my copy', 'Verified 1 chain');

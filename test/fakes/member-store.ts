@@ -69,6 +69,12 @@ export class MemberStore implements Destination {
     })();
   }
 
+  async readSize(key: string): Promise<number | undefined> {
+    if (this.fault === 'away') throw new MemberUnavailable(`${this.url} is away`, 'Wait.');
+    await this.#unlessStuck();
+    return this.grantsReads ? this.objects.get(key)?.length : undefined;
+  }
+
   async mayRead(): Promise<boolean> {
     await this.#unlessStuck();
     return this.grantsReads;

@@ -38,6 +38,7 @@ test('a web console opened on another vault with --vault offers only the verify 
     'resume',
     'deliver-again',
     'remove-member',
+    'cancel',
   ]);
   expect(await listActions({ vault: 'another' })).toEqual(['verify']);
 });

@@ -129,7 +129,7 @@ describeWithChromium('a console that stays open', (getBrowser) => {
     };
 
     await confirm('Resume', 'overrides its choice');
-    await panel('1 member').getByText('Has everything').waitFor();
+    await panel('1 member').getByText('All delivered').waitFor();
     await confirm('Remove', 'It keeps its files');
     await panel('1 member').getByText('Left', { exact: true }).waitFor();
   });

@@ -82,7 +82,7 @@ describeWithEmulator('ministack', 'a member’s console', (python) => {
       await press('Check bucket');
       await expectResult('ok', 'passed the check');
 
-      await view.panel('Deliveries').getByText('Has everything').waitFor();
+      await view.panel('Deliveries').getByText('All delivered').waitFor();
       await view.panel('Files').getByText('Delivered', { exact: true }).waitFor();
       expect(await view.page.getByRole('alert').count()).toBe(0);
       expect(await findAccessibilityViolations(view.page)).toEqual([]);
@@ -97,6 +97,7 @@ describeWithEmulator('ministack', 'a member’s console', (python) => {
       await press('Verify my copy');
       await expectResult('fail', 'Verification failed');
       await view.panel('Verification').getByText('Find out who changed the bucket').waitFor();
+      await view.panel('Deliveries').getByText('Not confirmed').waitFor();
     });
 
     test('a suspended member can neither start deliveries, nor return after leaving', async () => {

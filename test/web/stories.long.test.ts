@@ -72,7 +72,7 @@ describeWithChromium('the console of a consortium', (getBrowser) => {
 
     await view.open('Members');
     await press('Deliver now');
-    await panel('1 member').getByText('Has everything').waitFor();
+    await panel('1 member').getByText('All delivered').waitFor();
     expect((await readdir(folder, { recursive: true })).filter((file) => file.endsWith('.rlp.zst'))).toHaveLength(3);
 
     await press('Suspend alpine-bank');

@@ -110,7 +110,7 @@ describeWithChromium('the console of `serve`, behind nginx and below a path', (g
     await mkdir(folder, { recursive: true });
     await addMember('bank-a');
     await view.waitForResult(/^Delivered/);
-    await panel('1 member').getByText('Has everything').waitFor();
+    await panel('1 member').getByText('All delivered').waitFor();
     await page.getByRole('button', { name: 'Add member' }).click();
     await page.getByRole('dialog').getByText('The config has no member that is not added yet').waitFor();
     await page.keyboard.press('Escape');

@@ -112,7 +112,7 @@ async function copyViaMultipartUpload(
 const createCopyTimeoutError = ({ url, copyWithin = 0 }: MemberBucket, { key, size }: Deliverable): MemberUnavailable =>
   new MemberUnavailable(
     `S3 has not copied the ${formatBytes(size)} of ${key} to ${url} within ${copyWithin / 1000} s, and the copy is aborted`,
-    'It is retried automatically. If that never succeeds, the file is too large to copy in one step: see docs/deliver.md.',
+    'If no retry succeeds, the file is too large to copy in one step: see docs/deliver.md.',
   );
 
 const RESTORE_REMEDY =

@@ -99,7 +99,7 @@ export function translateMemberS3Error(target: MemberBucket, error: unknown): un
 }
 
 const CALLER_REMEDY = 'Only the operator can fix this: check its credentials, clock and delivery role.';
-const WAIT_REMEDY = 'Wait: it is retried automatically, after longer and longer pauses.';
+export const WAIT_REMEDY = 'If this lasts, check the network and the bucket’s server.';
 const WRONG_REGION_ERRORS = ['PermanentRedirect', 'AuthorizationHeaderMalformed', 'IllegalLocationConstraintException'];
 
 function toMemberFault(target: MemberBucket, error: Error, detail: string): MemberFault {

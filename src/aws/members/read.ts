@@ -1,4 +1,4 @@
-import { GetObjectCommand } from '@aws-sdk/client-s3';
+import { GetObjectCommand, HeadObjectCommand } from '@aws-sdk/client-s3';
 import { MemberRefused, MemberUnavailable } from '#core/members/delivery.ts';
 import { sha256 } from '#io/crypto/digest.ts';
 import { createS3BucketContext } from '../s3/bucket.ts';
@@ -6,7 +6,7 @@ import { createColdError, isColdRefusal } from '../s3/cold.ts';
 import { getHttpStatus, hasErrorName } from '../s3/errors.ts';
 import { getMemberObjectParams, type MemberBucket } from './bucket.ts';
 import { createTimestampedCanary, writeCanary } from './check.ts';
-import { formatS3Error, translateMemberS3Error, withS3Retry } from './errors.ts';
+import { formatS3Error, translateMemberS3Error, WAIT_REMEDY, withS3Retry } from './errors.ts';
 
 /**
  * Streams an object from the member's bucket. Returns undefined for 404, and for 403, which S3 returns for a missing
@@ -30,11 +30,31 @@ export async function streamMemberObjectIfReadable(
       throw new MemberUnavailable(cause.message, cause.remedy, { cause });
     }
 
-    const translated = translateMemberS3Error(target, error);
-    const isMissingOrDenied = translated instanceof MemberRefused && [403, 404].includes(getHttpStatus(error) ?? 0);
-    if (isMissingOrDenied && !hasErrorName(error, 'NoSuchBucket')) return undefined;
-    throw translated;
+    return throwUnlessMissingOrDenied(target, error);
   }
+}
+
+/** Undefined like `streamMemberObjectIfReadable`. It needs the same permission, and also works for an archived object. */
+export async function readMemberObjectSize(
+  target: MemberBucket,
+  key: string,
+  signal: AbortSignal,
+): Promise<number | undefined> {
+  try {
+    const sendHeadObject = () =>
+      target.client.send(new HeadObjectCommand(getMemberObjectParams(target, key)), { abortSignal: signal });
+    return (await withS3Retry(target, signal, sendHeadObject)).ContentLength;
+  } catch (error) {
+    signal.throwIfAborted();
+    return throwUnlessMissingOrDenied(target, error);
+  }
+}
+
+function throwUnlessMissingOrDenied(target: MemberBucket, error: unknown): undefined {
+  const translated = translateMemberS3Error(target, error);
+  const isMissingOrDenied = translated instanceof MemberRefused && [403, 404].includes(getHttpStatus(error) ?? 0);
+  if (isMissingOrDenied && !hasErrorName(error, 'NoSuchBucket')) return undefined;
+  throw translated;
 }
 
 /** Whether we can read a canary back as it was written. */
@@ -55,12 +75,8 @@ async function* translateStreamErrors(target: MemberBucket, body: AsyncIterable<
   } catch (error) {
     signal.throwIfAborted();
     const detail = formatS3Error(error);
-    throw new MemberUnavailable(
-      `the connection to ${target.url} broke: ${detail}`,
-      'Wait: it is read again automatically.',
-      {
-        cause: error,
-      },
-    );
+    throw new MemberUnavailable(`the connection to ${target.url} broke: ${detail}`, WAIT_REMEDY, {
+      cause: error,
+    });
   }
 }

@@ -6,7 +6,7 @@ import { assertValidBucketSettings, type MemberBucket, type RetryPacing, type S3
 import { probeMemberBucketForFaults } from './check.ts';
 import { copySealedObject } from './copy.ts';
 import { translateMemberS3Error } from './errors.ts';
-import { probeReadBack, streamMemberObjectIfReadable } from './read.ts';
+import { probeReadBack, readMemberObjectSize, streamMemberObjectIfReadable } from './read.ts';
 import { type Body, MAX_SINGLE_PUT_BYTES, uploadIfAbsent } from './stream.ts';
 
 export type { RetryPacing, S3DestinationOptions } from './bucket.ts';
@@ -28,6 +28,7 @@ export function createS3Destination(options: S3DestinationOptions, clock: Clock)
   const { source, prober = options.client, reader = options.client, wasSound = false, ...rest } = options;
   const { bucket, prefix, pace = DEFAULT_PACING, partsFrom = MAX_SINGLE_PUT_BYTES } = rest;
   const target: MemberBucket = { ...rest, pace, partsFrom, url: `s3://${bucket}/${prefix}` };
+  const readable = { ...target, client: reader };
   const vaultBucket = source === undefined ? undefined : createS3BucketContext(source);
   return {
     url: target.url,
@@ -50,8 +51,9 @@ export function createS3Destination(options: S3DestinationOptions, clock: Clock)
         { ...target, client: prober },
         { from: vaultBucket, now: clock.now(), wasSound, signal },
       ),
-    read: (key, signal) => streamMemberObjectIfReadable({ ...target, client: reader }, key, signal),
-    mayRead: (signal) => probeReadBack({ ...target, client: reader }, clock.now(), signal),
+    read: (key, signal) => streamMemberObjectIfReadable(readable, key, signal),
+    readSize: (key, signal) => readMemberObjectSize(readable, key, signal),
+    mayRead: (signal) => probeReadBack(readable, clock.now(), signal),
   };
 }
 

@@ -184,12 +184,21 @@ export const createTamperedFault = (url: string, objectKey: string): MemberFault
 });
 
 /** Creates the fault for a delivered file that someone removed. The file is not delivered again automatically. */
-export const createMissingAtMemberFault = (url: string, objectKey: string): MemberFault => ({
+export const createMissingAtMemberFault = (url: string, objectKey: string, others = 0): MemberFault => ({
   name: 'MISSING_AT_MEMBER',
-  message: `${objectKey} was delivered to ${url}, but is missing now`,
+  message: `${objectKey} was delivered to ${url}, but is missing now${others === 0 ? '' : ` (and ${others} more)`}`,
   remedy:
     'Find out who removed it. Restore it, for example from an older version, and run the check again. Or register the ' +
     'destination again: then everything that is missing is delivered.',
+});
+
+/** Creates the fault for a delivered file that was cut or extended. Sizes in bytes. */
+export const createWrongSizeFault = (url: string, objectKey: string, size: number, delivered: number): MemberFault => ({
+  name: 'WRONG_SIZE',
+  message: `${objectKey} in ${url} has ${size} bytes, but was delivered with ${delivered}`,
+  remedy:
+    'Find out who changed it. Restore its first version, and run the check again. Or move it away, and register the ' +
+    'destination again.',
 });
 
 /** Fault: the destination holds another vault's files, as after a redeployment. Nothing is added to them. */
@@ -239,6 +248,10 @@ export interface Destination {
    * stream.
    */
   read?(key: string, signal: AbortSignal): Promise<AsyncIterable<Uint8Array> | undefined>;
+  /** An object's size in bytes, even if it is archived. Undefined like `read`. Rejects like `put`. */
+  readSize?(key: string, signal: AbortSignal): Promise<number | undefined>;
+  /** All objects. Absent for an S3 bucket, whose policy denies listing. Rejects like `put`. */
+  list?(): AsyncIterable<Pick<WrittenObject, 'key' | 'size'>>;
   /** Whether the member allows reading. Tests it by writing a test file. Rejects like `put`. */
   mayRead?(signal: AbortSignal): Promise<boolean>;
 }

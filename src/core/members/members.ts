@@ -2,7 +2,7 @@ import * as z from 'zod';
 import { defineError } from '../errors.ts';
 import { Instant, NetworkName, Sha256, toInstant } from '../names.ts';
 import { isInFuture } from '../time/future.ts';
-import { preserveEmptiedFault } from './check-reports.ts';
+import { addFaults, isFileFault, keepOpenFaults } from './check-reports.ts';
 import { MemberDestination } from './destination.ts';
 
 /** The id of a consortium member. Lower-case letters, digits and hyphens, at most 40. */
@@ -22,7 +22,7 @@ export const CheckReport = z.strictObject({
   at: Instant,
   /** Empty if the destination is fine. */
   faults: z.array(MemberFault),
-  /** Whether the member allows reading back; absent if this was not tested. */
+  /** Whether the member allows reading, so that the check has looked for every file. Absent if this was not tested. */
   reads: z.boolean().optional(),
 });
 export type CheckReport = z.infer<typeof CheckReport>;
@@ -84,12 +84,27 @@ interface RegistrationRef {
 /** Settings that a member may change. */
 type MemberOptions = Pick<Member, 'environmentBackupTarget' | 'chains'> & { readonly chainFiles: boolean };
 
+interface Registration {
+  readonly what: 'register';
+  readonly destination: MemberDestination;
+  readonly isInvitation?: boolean;
+  /** An operator's suspension continues with the new destination. */
+  readonly keepsSuspension?: boolean;
+}
+
+interface CheckAction extends RegistrationRef {
+  readonly what: 'check';
+  readonly report: CheckReport;
+  /** The files whose bytes the check has compared, or that it has found removed. */
+  readonly comparedKeys?: readonly string[];
+}
+
 /** What can be done to a member. */
 export type MemberAction =
   | { readonly what: 'invite' }
-  | { readonly what: 'register'; readonly destination: MemberDestination; readonly isInvitation?: boolean }
+  | Registration
   | { readonly what: 'ask' }
-  | ({ readonly what: 'check'; readonly report: CheckReport } & RegistrationRef)
+  | CheckAction
   | ({ readonly what: 'set' } & Partial<MemberOptions>)
   | ({ readonly what: 'degrade'; readonly fault: MemberFault } & RegistrationRef)
   | ({ readonly what: 'recover' } & RegistrationRef)
@@ -163,6 +178,7 @@ export function applyMemberAction(
         environmentBackupTarget: current.environmentBackupTarget,
         targetSince: current.targetSince === null ? null : at,
         ...(action.isInvitation === true && { environmentBackupTarget: true, targetSince: null }),
+        ...(action.keepsSuspension === true && pickManualSuspension(current)),
         chains: current.chains,
         chainFiles: current.chainFiles,
         destination: action.destination,
@@ -175,7 +191,7 @@ export function applyMemberAction(
         ...(!isCheckPending(current) && { checkAsked: at }),
       };
     case 'check':
-      return (isAwaited(current) ? applyCheckWhileAwaited : applyCheckReport)(current, action.report);
+      return (isAwaited(current) ? applyCheckWhileAwaited : applyCheckReport)(current, action);
     case 'set':
       return applyMemberOptions(current, action, at);
     case 'degrade':
@@ -219,20 +235,20 @@ export const isInvitationOverdue = (member: Member, now: Date): boolean =>
   member.state === 'invited' && isAwaited(member) && now.getTime() - Date.parse(member.at) > INVITATION_MS;
 
 /** A check that fails as the last one did changes nothing, because an invitation may stay open for years. */
-function applyCheckWhileAwaited(current: MemberFields, report: CheckReport): MemberFields {
-  const [fault] = report.faults;
-  if (fault === undefined) return applyCheckReport({ ...current, targetSince: report.at }, report);
+function applyCheckWhileAwaited(current: MemberFields, action: CheckAction): MemberFields {
+  const [fault] = action.report.faults;
+  if (fault === undefined) return applyCheckReport({ ...current, targetSince: action.report.at }, action);
   const { checkAsked: _, ...rest } = current;
   return current.state === 'suspended' || current.fault?.name === fault.name ? rest : { ...rest, fault };
 }
 
-function applyCheckReport(current: MemberFields, newReport: CheckReport): MemberFields {
+function applyCheckReport(current: MemberFields, action: CheckAction): MemberFields {
   const { checkAsked: _, ...rest } = current;
-  const report = preserveEmptiedFault(current.check, newReport);
+  const report = keepOpenFaults(current.check?.faults ?? [], action.report, action.comparedKeys);
   const wasSound = current.wasSound === true || report.faults.length === 0;
   const checked = { ...rest, check: report, ...(wasSound && { wasSound }) };
   const [fault] = report.faults;
-  if (current.state === 'suspended' && (fault !== undefined || !isSuspendedForMissingDisk(current))) return checked;
+  if (current.state === 'suspended' && !isSuspendedForMissingDisk(current)) return checked;
   if (fault === undefined) return withoutFault(checked);
   if (current.state === 'invited') return { ...checked, fault: null };
   return { ...checked, state: 'suspended', fault, retry: null };
@@ -252,7 +268,10 @@ function applyMemberOptions(current: MemberFields, options: Partial<MemberOption
   return current.state === 'suspended' || current.state === 'degraded' ? set : withDerivedState(set);
 }
 
-function applySuspension(current: MemberFields, fault: MemberFault, suspendedAt: Instant): MemberFields {
+function applySuspension(before: MemberFields, fault: MemberFault, suspendedAt: Instant): MemberFields {
+  // The report keeps the fault of a file until a check has disproved it, also if the reason of the suspension changes.
+  const check = before.check !== null && isFileFault(fault) ? addFaults(before.check, [fault]) : before.check;
+  const current = { ...before, check };
   // A later fault does not replace a suspension by an operator.
   if (current.state === 'suspended' && isManualSuspension(current.fault) && !isManualSuspension(fault)) return current;
   const suspended: MemberFields = { ...current, state: 'suspended', fault, retry: null };
@@ -281,6 +300,8 @@ export const isSuspendedForMissingDisk = ({
   state === 'suspended' && destination?.kind === 'folder' && DISK_FAULTS.includes(fault?.name ?? '');
 
 const isManualSuspension = (fault: MemberFault | null): boolean => fault?.name === MANUAL_SUSPENSION_FAULT;
+
+const pickManualSuspension = ({ state, fault }: MemberFields) => (isManualSuspension(fault) ? { state, fault } : {});
 
 function pickMemberFields(member: Member): MemberFields {
   const { state, destination, since, environmentBackupTarget, targetSince, chains, check, fault, retry } = member;

@@ -1,8 +1,9 @@
 import * as z from 'zod';
 import { evaluateMemberAlarms } from './alarms.ts';
-import { EMPTIED } from './check-reports.ts';
+import { EMPTIED, isFileFault } from './check-reports.ts';
 import { isAwsBucketDestination } from './destination.ts';
-import { findPhase, hasLostFile, listOpenFaults, type MemberFacts } from './phase.ts';
+import { MANUAL_SUSPENSION_FAULT } from './members.ts';
+import { findPhase, hasReadBackFault, listOpenFaults, type MemberFacts } from './phase.ts';
 
 /** `argv`: the command for it, without the options that name a config or the API. Null if there is none. */
 export const NextStep = z.object({ text: z.string(), argv: z.array(z.string()).nullable() });
@@ -36,7 +37,24 @@ const isEmptied = (facts: MemberFacts): boolean => listOpenFaults(facts).some(({
 const isTestFileGone = (facts: MemberFacts): boolean =>
   listOpenFaults(facts).some(({ name }) => name === 'ANOTHER_FOLDER');
 
-const hasChangedFile = ({ readBack }: MemberFacts): boolean => (readBack?.fault ?? null) !== null;
+/** What has happened to delivered files. Undefined while another fault would stop their delivery. */
+function findFileLoss(facts: MemberFacts): 'missing' | 'changed' | undefined {
+  const faults = listOpenFaults(facts).filter(({ name }) => name !== MANUAL_SUSPENSION_FAULT);
+  if (faults.length === 0 || !faults.every(isFileFault)) return undefined;
+  return faults.every(({ name }) => name === 'MISSING_AT_MEMBER') ? 'missing' : 'changed';
+}
+
+/** What the operator does before it delivers all files again. Undefined if none is known to be lost. */
+function describeFileRecovery(facts: MemberFacts): string | undefined {
+  if (isEmptied(facts)) return 'Find out who emptied it, then deliver all files again.';
+  if (isTestFileGone(facts))
+    return 'If its disk was missing, check it again. If its files are lost, deliver them all again.';
+
+  const loss = findFileLoss(facts);
+  if (loss === 'missing') return 'If the files are back, check it again. If not, deliver all files again.';
+  if (loss === 'changed') return 'Have the changed files moved away, then deliver all files again.';
+  return undefined;
+}
 
 function findAlarm(facts: MemberFacts, now: Date): string | undefined {
   const behindSince = (facts.behind ?? []).map((chain) => chain.behindSince);
@@ -59,6 +77,7 @@ function adviseAfterLeaving(facts: MemberFacts, canRegister: boolean): Advice {
 /** What the member itself should do now. */
 export function adviseMember(facts: MemberFacts, now: Date): Advice {
   const phase = findPhase(facts);
+  const loss = findFileLoss(facts);
   const check = ['member', 'check'];
   const again = listRegisterArgs(facts, '--again');
   const registerAgain = again === null ? 'ask the operator to deliver all files again' : 'register again';
@@ -67,8 +86,8 @@ export function adviseMember(facts: MemberFacts, now: Date): Advice {
   if (phase === 'suspended') return demand('Ask the operator: only they can end this suspension.');
   if (phase === 'unregistered') return ADVICE_BEFORE_REGISTRATION;
   if (isEmptied(facts)) return demand(`Find out who emptied the bucket, then ${registerAgain}.`, again);
-  if (hasLostFile(facts))
-    return demand(`Put the file back and ask the operator to resume deliveries, or ${registerAgain}.`, again);
+  if (loss === 'missing') return demand(`Put the files back and check again, or ${registerAgain}.`, again);
+  if (loss === 'changed') return demand(`Move the changed files away, then ${registerAgain}.`, again);
   if (phase === 'invited') return suggest('Deploy your invitation. Deliveries begin when its bucket exists.');
   if (facts.checkWanted && facts.fault === null)
     return suggest('Your storage is being checked. See the status in a minute.');
@@ -78,7 +97,7 @@ export function adviseMember(facts: MemberFacts, now: Date): Advice {
     return demand(`The check has passed. Ask the operator to resume deliveries${alternative}.`, again);
   }
   if (phase === 'failing') return demand('Fix the problem, then check again to continue at once.', check);
-  if (hasChangedFile(facts))
+  if (hasReadBackFault(facts))
     return demand(`A delivered file is missing or has changed. Move it away, then ${registerAgain}.`, again);
   if (phase === 'paused') return suggest('Start deliveries. You also get all missed files.', ['member', 'resume']);
 
@@ -95,17 +114,18 @@ export function adviseOperator(facts: MemberFacts, now: Date, isStranded: boolea
   const deliver = ['deliver', '--member', id];
 
   if (phase === 'left' || phase === 'disabled' || phase === 'invited' || phase === 'checking') return NO_ADVICE;
+
+  const recovery = describeFileRecovery(facts);
+  if (recovery !== undefined && phase === 'suspended')
+    return demand(`${recovery} It receives them when you end its suspension.`, again);
+  if (recovery !== undefined) return demand(recovery, again);
+
   if (phase === 'suspended') return suggest('To end the suspension, resume deliveries.', resume);
   if (phase === 'unregistered') return suggest('Register its destination.', ['members', 'add', id]);
-  if (isEmptied(facts)) return demand('Find out who emptied it, then deliver all files again.', again);
-  if (hasLostFile(facts))
-    return demand('If the file is back, resume deliveries. If not, deliver all files again.', again);
-  if (isTestFileGone(facts))
-    return demand('If its disk was missing, check it again. If its files are lost, deliver them all again.', again);
   if (phase === 'check-failed') return demand('When that is fixed, check it again.', ['members', 'check', id]);
   if (phase === 'stopped') return demand('When that is fixed, resume deliveries.', resume);
   if (phase === 'repaired') return demand('The check has passed. Resume deliveries.', resume);
-  if (hasChangedFile(facts))
+  if (hasReadBackFault(facts))
     return demand(
       'A delivered file is missing or has changed. Have it moved away, then deliver all files again.',
       again,

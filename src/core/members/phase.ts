@@ -1,5 +1,6 @@
 import * as z from 'zod';
 import type { StatusView } from './api.ts';
+import { isFileFault } from './check-reports.ts';
 import { isAwaited, MANUAL_SUSPENSION_FAULT, type MemberFault } from './members.ts';
 
 /** What is recorded about a member. The members' API has most of it, and the operator knows the rest. */
@@ -45,15 +46,22 @@ export const Phase = z.enum([
 ]);
 export type Phase = z.infer<typeof Phase>;
 
-/** `unconfirmed`: everything was delivered, but nothing has shown since the last fault that it is still there. */
+/**
+ * What the receipts say. `complete`: everything was delivered, and no fault is known. `unconfirmed`: everything was
+ * delivered, but nothing has shown since the last fault that it is still there.
+ */
 export const Copy = z.enum(['complete', 'manifests-only', 'behind', 'unconfirmed', 'nothing-due']);
 export type Copy = z.infer<typeof Copy>;
 
 /** A fault requests a check, so a passed check is newer than the fault only if none is pending. */
 const hasCurrentCheck = ({ check, checkWanted }: MemberFacts): boolean => !checkWanted && check?.faults.length === 0;
 
-/** A check writes a test file, which shows nothing about a delivered file that is gone. */
-export const hasLostFile = ({ fault }: MemberFacts): boolean => fault?.name === 'MISSING_AT_MEMBER';
+/** A check that has looked at the files has also looked at the one that an earlier read-back has reported. */
+export function hasReadBackFault(facts: MemberFacts): boolean {
+  const { readBack, check } = facts;
+  if (readBack === null || readBack.fault === null) return false;
+  return !(hasCurrentCheck(facts) && check?.reads === true && check.at >= readBack.at);
+}
 
 export function findPhase(facts: MemberFacts): Phase {
   const { state, destination, fault, checkWanted } = facts;
@@ -61,7 +69,7 @@ export function findPhase(facts: MemberFacts): Phase {
   if (facts.isDisabled === true) return 'disabled';
   if (fault?.name === MANUAL_SUSPENSION_FAULT) return 'suspended';
   if (destination === null) return 'unregistered';
-  if (state === 'suspended') return hasCurrentCheck(facts) && !hasLostFile(facts) ? 'repaired' : 'stopped';
+  if (state === 'suspended') return hasCurrentCheck(facts) ? 'repaired' : 'stopped';
   if (state === 'degraded') return 'failing';
   if (state === 'active') return 'active';
 
@@ -72,22 +80,36 @@ export function findPhase(facts: MemberFacts): Phase {
 }
 
 export function judgeCopy(facts: MemberFacts): Copy {
-  const { state, behind, fault, check, readBack, chainFiles } = facts;
+  const { state, behind, fault, check, chainFiles } = facts;
   if (state === 'left') return 'nothing-due';
   if (behind === null) return 'unconfirmed';
   if (behind.some(({ manifests }) => manifests > 0)) return 'behind';
   if (behind.every(({ head }) => head === null)) return 'nothing-due';
 
-  const isInDoubt = fault !== null || check?.faults.length !== 0 || (readBack?.fault ?? null) !== null;
+  const isInDoubt = fault !== null || check?.faults.length !== 0 || hasReadBackFault(facts);
   if (isInDoubt) return 'unconfirmed';
   return chainFiles ? 'complete' : 'manifests-only';
 }
 
-export function listOpenFaults(facts: MemberFacts): MemberFault[] {
-  const { fault, check } = facts;
-  // Until an invited member has deployed its invitation, a missing bucket is the expected answer.
-  if (['left', 'invited', 'repaired'].includes(findPhase(facts))) return [];
+/** When a check has seen the name and size of every file. Null if files were delivered, or a fault was found, since. */
+export function findSeenCompleteAt(facts: MemberFacts): string | null {
+  const { check, lastReceiptAt } = facts;
+  const copy = judgeCopy(facts);
+  if (copy !== 'complete' && copy !== 'manifests-only') return null;
+  return check?.reads === true && lastReceiptAt !== null && check.at >= lastReceiptAt ? check.at : null;
+}
 
-  const others = (check?.faults ?? []).filter(({ name }) => name !== fault?.name);
-  return fault === null ? others : [fault, ...others];
+export function listOpenFaults(facts: MemberFacts): MemberFault[] {
+  const { fault, check, checkWanted } = facts;
+  const phase = findPhase(facts);
+  // Until an invited member has deployed its invitation, a missing bucket is the expected answer.
+  if (['left', 'invited', 'repaired'].includes(phase)) return [];
+
+  const found = check?.faults ?? [];
+  // The check is then newer than the suspension, and lists what remains of its reason.
+  if (fault === null || (phase === 'stopped' && !checkWanted)) return found;
+  return [
+    fault,
+    ...found.filter((each) => each.name !== fault.name || (isFileFault(each) && each.message !== fault.message)),
+  ];
 }

@@ -2,7 +2,7 @@ import * as z from 'zod';
 import { isAwsBucketDestination } from './destination.ts';
 import { MemberFault } from './members.ts';
 import { adviseMember, adviseOperator, NextStep } from './next-step.ts';
-import { Copy, findPhase, judgeCopy, listOpenFaults, type MemberFacts, Phase } from './phase.ts';
+import { Copy, findPhase, findSeenCompleteAt, judgeCopy, listOpenFaults, type MemberFacts, Phase } from './phase.ts';
 
 /** A member's state, its next step and its next delivery. Every command and page shows this. */
 export const Standing = z.object({
@@ -10,6 +10,8 @@ export const Standing = z.object({
   /** Follows the member's name, as in "bank-a receives the backups". */
   summary: z.string(),
   copy: Copy,
+  /** When a check has seen the name and size of every file. Null if none has since the last delivery or fault. */
+  seenCompleteAt: z.string().nullable(),
   /** The faults that no later check has disproved. */
   faults: z.array(MemberFault),
   needsAttention: z.boolean(),
@@ -54,6 +56,7 @@ export function judgeMember(facts: MemberFacts, viewpoint: Viewpoint): Standing 
     phase,
     summary: summarize(facts, phase, reader === 'member' && copy === 'complete'),
     copy,
+    seenCompleteAt: findSeenCompleteAt(facts),
     faults: listOpenFaults(facts),
     ...advice,
     nextDeliveryAt,
@@ -84,7 +87,7 @@ const SUMMARIES: Readonly<Record<Exclude<Phase, 'active' | 'paused'>, string>> =
   left: 'has left the network: it gets no more files, and keeps those it has',
 };
 
-function summarize({ chains, chainFiles }: MemberFacts, phase: Phase, saysUpToDate: boolean): string {
+function summarize({ chains, chainFiles }: MemberFacts, phase: Phase, saysDelivered: boolean): string {
   if (phase !== 'active' && phase !== 'paused') return SUMMARIES[phase];
 
   const which = chains === null ? 'all chains' : chains.join(', ') || 'no chain';
@@ -92,5 +95,5 @@ function summarize({ chains, chainFiles }: MemberFacts, phase: Phase, saysUpToDa
   if (phase === 'paused') return `is ready to receive the backups of ${which}${limit}, but deliveries are off`;
 
   const receives = `receives the backups${chains === null ? '' : ` of ${which}`}${limit}`;
-  return saysUpToDate ? `${receives}, and is up to date` : receives;
+  return saysDelivered ? `${receives}, and all were delivered` : receives;
 }

@@ -102,6 +102,7 @@ export const Action = z.discriminatedUnion('kind', [
   z.strictObject({ kind: z.literal('resume-copy') }),
   z.strictObject({ kind: z.literal('verify-copy') }),
   z.strictObject({ kind: z.literal('leave') }),
+  z.strictObject({ kind: z.literal('cancel'), job: z.uuid() }),
 ]);
 export type Action = z.infer<typeof Action>;
 
@@ -121,6 +122,7 @@ export const Job = z.object({
   by: z.string().nullable(),
   /** The last line of progress. */
   progress: z.string().nullable(),
+  isCancellable: z.boolean().optional(),
   /** Null while the action runs. */
   outcome: Outcome.nullable(),
 });
@@ -285,6 +287,8 @@ const Members = z.object({
       }).shape,
       isTarget: z.boolean(),
       isDisabled: z.boolean(),
+      /** What it subscribes to, as the object of "receives". */
+      receives: z.string(),
       standing: Standing,
       /** The command of its next step. */
       nextCommand: z.string().nullable(),
@@ -297,7 +301,9 @@ const Members = z.object({
     }),
   ),
   /** The config's members that can be added. `inviteCommand`: for one that has only an AWS account there. */
-  candidates: z.array(z.object({ member: z.string(), hasLeft: z.boolean(), inviteCommand: z.string().nullable() })),
+  candidates: z.array(
+    z.object({ member: z.string(), hasLeft: z.boolean(), receives: z.string(), inviteCommand: z.string().nullable() }),
+  ),
   unreadable: z.array(z.object({ member: z.string(), problem: Problem })),
   warnings: z.array(z.string()),
   command: z.string(),

@@ -1,4 +1,5 @@
 import { randomUUID } from 'node:crypto';
+import { once } from 'node:events';
 import type { BaseContext } from '../shared/context.ts';
 import { describeError } from '../shared/errors/describe-error.ts';
 import type { ActionJson, JobJson, OutcomeJson } from './contract.ts';
@@ -8,12 +9,28 @@ export type Caller = Pick<BaseContext, 'actor' | 'report'>;
 
 export interface JobRequest {
   readonly title: string;
-  readonly run: (caller: Caller) => Promise<OutcomeJson>;
+  /** Whether `run` stops when `cancelled` aborts. */
+  readonly isCancellable?: boolean;
+  readonly run: (caller: Caller, cancelled: AbortSignal) => Promise<OutcomeJson>;
 }
+
+/** Offers the action `cancel`. The runner itself cancels a job, so this task runs only if it knows no such job. */
+export const CANCEL_ACTION = {
+  cancel: (): JobRequest => ({
+    title: 'Cancel',
+    run: async () => ({ severity: 'warn', message: 'This action has ended, or cannot be cancelled', details: [] }),
+  }),
+};
+
+const CANCELLED: OutcomeJson = {
+  severity: 'warn',
+  message: 'Cancelled',
+  details: ['Completed steps are not undone. The page shows the current state.'],
+};
 
 /** Runs actions in the background, because a backup outlasts any request. */
 export interface JobRunner {
-  /** Starts the task, unless the same action is still running. `by` is the person of a shared console. */
+  /** Starts the task, unless the same action is still running. `cancel` returns the job that it ends. `by` is the person of a shared console. */
   start(action: ActionJson, task: JobRequest, by: string | null): JobJson;
   /** The running jobs and the newest finished ones, oldest first. */
   list(): JobJson[];
@@ -27,6 +44,37 @@ const MAX_DETAILS = 20;
 export function createJobRunner(owner: Caller, onFinished: () => void): JobRunner {
   const jobs = new Map<string, JobJson>();
   const running = new Set<Promise<void>>();
+  const cancellers = new Map<string, AbortController>();
+  /** By action. A call to a disk that hangs outlasts its cancelled job, and a second one would block another thread. */
+  const unfinished = new Map<string, Promise<unknown>>();
+
+  /** Resolves when the task has ended, or as soon as it is cancelled. */
+  async function runTask(job: JobJson, task: JobRequest, caller: Caller): Promise<OutcomeJson> {
+    const canceller = new AbortController();
+    const { signal } = canceller;
+    if (task.isCancellable === true) cancellers.set(job.id, canceller);
+
+    const key = JSON.stringify(job.action);
+    const run = async () => {
+      if (unfinished.has(key)) {
+        caller.report({ type: 'progress', message: 'Waiting for the cancelled attempt to end' });
+        await unfinished.get(key);
+      }
+      signal.throwIfAborted();
+      return task.run(caller, signal);
+    };
+    const work = run().catch(toFailure);
+    const ended: Promise<void> = work.then(() => {
+      cancellers.delete(job.id);
+      running.delete(ended);
+      if (unfinished.get(key) === ended) unfinished.delete(key);
+      if (signal.aborted) onFinished();
+    });
+    unfinished.set(key, ended);
+    running.add(ended);
+
+    return Promise.race([once(signal, 'abort').then(() => CANCELLED), work]);
+  }
 
   async function runJob(job: JobJson, task: JobRequest): Promise<void> {
     const warnings: string[] = [];
@@ -37,7 +85,7 @@ export function createJobRunner(owner: Caller, onFinished: () => void): JobRunne
       else if (jobs.get(job.id)?.outcome === null) jobs.set(job.id, { ...job, progress: message });
     };
     log('started');
-    const outcome = await task.run({ actor: job.by ?? owner.actor, report }).catch(toFailure);
+    const outcome = await runTask(job, task, { actor: job.by ?? owner.actor, report });
     log(outcome.message);
     onFinished();
     jobs.set(job.id, { ...job, outcome: addWarnings(outcome, warnings) });
@@ -47,11 +95,18 @@ export function createJobRunner(owner: Caller, onFinished: () => void): JobRunne
 
   return {
     start(action, task, by) {
+      const cancelled = action.kind === 'cancel' ? jobs.get(action.job) : undefined;
+      if (cancelled?.isCancellable === true) {
+        cancellers.get(cancelled.id)?.abort();
+        return cancelled;
+      }
+
       const same = [...jobs.values()].find(
         (each) => each.outcome === null && JSON.stringify(each.action) === JSON.stringify(action),
       );
       if (same !== undefined) return same;
-      const job = { id: randomUUID(), action, title: task.title, by, progress: null, outcome: null };
+      const { title, isCancellable = false } = task;
+      const job = { id: randomUUID(), action, title, isCancellable, by, progress: null, outcome: null };
       jobs.set(job.id, job);
       const done: Promise<void> = runJob(job, task).finally(() => running.delete(done));
       running.add(done);

@@ -1,5 +1,6 @@
 import { MemberUnavailable } from '#core/members/delivery.ts';
 import { isDeliveryEnabled } from '#core/members/members.ts';
+import { allowsReadBack } from '#core/members/read-back.ts';
 import { formatCount } from '#core/text/format-count.ts';
 import { readMember, readMembers } from '#vault/members/members.ts';
 import { type AddMemberRequest, addCheckedMember } from '../members/add.ts';
@@ -16,7 +17,7 @@ import { markMemberAsLeft, suspendMember } from '../members/update.ts';
 import type { Context } from '../shared/context.ts';
 import { UsageError } from '../shared/usage-error.ts';
 import type { OutcomeJson } from './contract.ts';
-import type { JobRequest } from './jobs.ts';
+import { CANCEL_ACTION, type JobRequest } from './jobs.ts';
 import { describeStanding, formatFault } from './outcomes.ts';
 import type { ConsoleSource } from './service.ts';
 
@@ -25,30 +26,37 @@ type Work = (ctx: Context) => Promise<string[]>;
 
 /** The operator's actions on members. Each calls the use case of its command. */
 export function createMemberActions(base: Context): ConsoleSource['actions'] {
-  const createTask = (title: string, member: string, work: Work): JobRequest => ({
+  const createCancellable = (title: string, run: (ctx: Context) => Promise<OutcomeJson>): JobRequest => ({
     title,
-    async run(caller) {
-      const ctx = { ...base, ...caller };
+    isCancellable: true,
+    run: (caller, cancelled) => run({ ...base, ...caller, signal: AbortSignal.any([base.signal, cancelled]) }),
+  });
+  const createTask = (title: string, member: string, work: Work): JobRequest =>
+    createCancellable(title, async (ctx) => {
       const events = await work(ctx).catch((error: unknown) => {
         if (!(error instanceof MemberUnavailable)) throw error;
         // The registry keeps only the fault of a member that is not suspended.
-        caller.report({ type: 'warning', message: formatFault(error) });
+        ctx.report({ type: 'warning', message: formatFault(error) });
         return [];
       });
       return describeMember(ctx, member, events);
-    },
+    });
+  /** One write to the registry, which cannot be cancelled. */
+  const createChange = (title: string, member: string, change: (ctx: Context) => Promise<unknown>): JobRequest => ({
+    ...createTask(title, member, (ctx) => change(ctx).then(() => [])),
+    isCancellable: false,
   });
 
   return {
     deliver: ({ member }) =>
       member === undefined
-        ? { title: 'Deliver to all members', run: (caller) => deliverToAll({ ...base, ...caller }) }
+        ? createCancellable('Deliver to all members', deliverToAll)
         : createTask(`Deliver to ${member}`, member, (ctx) => deliver(ctx, member)),
     'add-member': ({ kind: _kind, ...request }) =>
       createTask(`Add ${request.member}`, request.member, (ctx) => addMember(ctx, request)),
     check: ({ member }) => createTask(`Check ${member}`, member, (ctx) => check(ctx, member)),
     suspend: ({ member, reason }) =>
-      createTask(`Suspend ${member}`, member, (ctx) => suspendMember(ctx, { member, reason }).then(() => [])),
+      createChange(`Suspend ${member}`, member, (ctx) => suspendMember(ctx, { member, reason })),
     resume: ({ member, endsPause }) =>
       createTask(`Resume ${member}`, member, async (ctx) =>
         continueDeliveries(ctx, await resumeMemberIfCheckPasses(ctx, { member, keepsPause: endsPause !== true })),
@@ -56,7 +64,8 @@ export function createMemberActions(base: Context): ConsoleSource['actions'] {
     'deliver-again': ({ member }) =>
       createTask(`Deliver everything again to ${member}`, member, (ctx) => deliverAgain(ctx, member)),
     'remove-member': ({ member }) =>
-      createTask(`Remove ${member}`, member, (ctx) => markMemberAsLeft(ctx, { member }).then(() => [])),
+      createChange(`Remove ${member}`, member, (ctx) => markMemberAsLeft(ctx, { member })),
+    ...CANCEL_ACTION,
   };
 }
 
@@ -73,12 +82,12 @@ async function describeMember(ctx: Context, id: string, events: readonly string[
 }
 
 /** Reports what is wrong on the operator's side, and says how much was sent. */
-function summarizeDelivery({ report }: Context, { results, unreadable, damages }: LocalDelivery): string {
+function summarizeDelivery({ report }: Context, { results, chainFiles, unreadable, damages }: LocalDelivery): string {
   for (const { id, fault } of unreadable) report({ type: 'warning', message: `${id}: ${formatFault(fault)}` });
   for (const damage of damages) report({ type: 'warning', message: formatFault(damage) });
 
-  const objects = results.reduce((sum, each) => sum + each.objects, 0);
-  return `Delivered ${formatCount(objects, 'object')}`;
+  if (chainFiles > 0) return `Delivered ${formatCount(chainFiles, 'file')}`;
+  return results.some(({ objects }) => objects > 0) ? 'Delivered only manifests and records' : 'Delivered nothing new';
 }
 
 async function deliver(ctx: Context, member?: string): Promise<string[]> {
@@ -112,7 +121,10 @@ export async function deliverNewBackup(ctx: Context): Promise<string[]> {
   if (!local.some(isDeliveryEnabled)) return [];
 
   ctx.report({ type: 'progress', message: 'The backup is finished. Delivering it to the members' });
-  const delivery = await deliverLocally(ctx, await openOrInitializeMemberRegistry(ctx), { takes: isDeliveryEnabled });
+  const delivery = await deliverLocally(ctx, await openOrInitializeMemberRegistry(ctx), {
+    takes: isDeliveryEnabled,
+    looksFor: 'all',
+  });
   for (const { member, fault } of delivery.results)
     if (fault !== undefined) ctx.report({ type: 'warning', message: `${member}: ${formatFault(fault)}` });
   return [`${summarizeDelivery(ctx, delivery)} to the members`];
@@ -121,7 +133,11 @@ export async function deliverNewBackup(ctx: Context): Promise<string[]> {
 async function check(ctx: Context, member: string): Promise<string[]> {
   const { status, checked } = await testMemberDestinations(ctx, member);
   if (status === 'CHECK_ASKED') return ['A check was started on AWS'];
-  return checked.some(hasPassedCheck) ? ['The destination passed the check'] : [];
+  const passed = checked.find(hasPassedCheck);
+  if (passed === undefined) return [];
+  return allowsReadBack(passed)
+    ? ['The destination passed the check, and has every delivered file']
+    : ['The destination passed the check. The member does not allow reading, so its files were not checked'];
 }
 
 /** Delivers at once after a change, unless AWS does. */
@@ -150,7 +166,7 @@ async function addMember(ctx: Context, request: AddMemberRequest): Promise<strin
   return continueDeliveries(ctx, await addCheckedMember(ctx, { ...request, deliver: true }));
 }
 
-/** Registers the same destination again. A pause stays. */
+/** Registers the same destination again. A pause stays, and so does a suspension by an operator. */
 async function deliverAgain(ctx: Context, id: string): Promise<string[]> {
   const known = (await readMember(await ctx.openVault(), id))?.value;
   if (known === undefined || known.state === 'left' || known.destination === null)

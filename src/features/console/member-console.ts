@@ -1,5 +1,7 @@
+import { listOpenFaults } from '#core/evidence/open-faults.ts';
 import { MemberApiUnreachable } from '#core/members/api-client.ts';
 import { isAwsBucketDestination } from '#core/members/destination.ts';
+import type { Standing } from '#core/members/standing.ts';
 import { quoteShellArg, quoteShellPath } from '#core/text/shell-quote.ts';
 import { CheckTimedOut, withTimeLimit } from '#io/async/time-limit.ts';
 import { toFingerprint } from '#vault/logs/trust.ts';
@@ -12,7 +14,7 @@ import { readPublicKeys } from '../shared/signing-keys.ts';
 import { verifyOwnCopy } from '../verify/own-copy.ts';
 import { describeVerification } from './actions.ts';
 import type { OutcomeJson, ViewData } from './contract.ts';
-import type { JobRequest } from './jobs.ts';
+import { CANCEL_ACTION, type JobRequest } from './jobs.ts';
 import { describeStanding } from './outcomes.ts';
 import { listKnownSecrets } from './redact.ts';
 import {
@@ -29,6 +31,8 @@ export interface MemberConsoleOptions extends ConsoleOptions, MemberApiAddress {
   readonly remember?: string;
   readonly checkpoint?: string;
 }
+
+type Verification = NonNullable<ViewData<'copy'>['verification']>;
 
 const MAX_FILES = 100;
 const MAX_FINDINGS = 5;
@@ -48,11 +52,11 @@ export async function openMemberConsole(ctx: BaseContext, options: MemberConsole
   const keys = (await readPublicKeys(publicKey, ctx.resolvePath)).map(toFingerprint);
   const formatCommand = (...argv: readonly string[]) =>
     ctx.formatCommand([...argv, '--api', quoteShellArg(client.api), '--member', client.member]);
-  let verification: ViewData<'copy'>['verification'] = null;
+  let verification: Verification | null = null;
 
   const createTask = (title: string, run: (client: own.MemberClient) => Promise<OutcomeJson>): JobRequest => ({
     title,
-    run: ({ report }) => run({ ...client, report }),
+    run: ({ report }, cancelled) => run({ ...client, report, signal: AbortSignal.any([client.signal, cancelled]) }),
   });
   const createChange = (title: string, change: (client: own.MemberClient) => Promise<own.OwnStatus>) =>
     createTask(title, async (reporting) => describeOwnStatus(await change(reporting)));
@@ -62,6 +66,9 @@ export async function openMemberConsole(ctx: BaseContext, options: MemberConsole
       const message = `${client.api} has not answered within ${API_TIMEOUT_SECONDS} s`;
       throw new MemberApiUnreachable(message, 'Check the network. The console keeps trying.');
     });
+  const check = createTask('Check my storage', async (reporting) =>
+    describeCheck(await own.waitForOwnCheck(reporting, await own.requestOwnCheck(reporting))),
+  );
   const verify = createTask('Verify my copy', async (reporting) => {
     const at = ctx.clock.now().toISOString();
     const request = {
@@ -69,17 +76,13 @@ export async function openMemberConsole(ctx: BaseContext, options: MemberConsole
       ...(remember !== undefined && { remember }),
       ...(checkpoint !== undefined && { checkpoint }),
     };
-    verification = null;
-    const result = await verifyOwnCopy({ ...ctx, report: reporting.report }, reporting, request);
+    const { report, signal } = reporting;
+    const result = await verifyOwnCopy({ ...ctx, report, signal }, reporting, request);
     const outcome = describeVerification(result);
     const { status } = result.report;
     const remedy = VERIFICATION_REMEDIES[status];
-    verification = {
-      at,
-      status,
-      message: outcome.message,
-      details: [...remedy, ...outcome.details.slice(0, MAX_FINDINGS)],
-    };
+    const details = [...remedy, ...outcome.details.slice(0, MAX_FINDINGS)];
+    verification = pickVerification(verification, { at, status, message: outcome.message, details });
     return { ...outcome, details: [...remedy, ...outcome.details] };
   });
 
@@ -118,7 +121,7 @@ export async function openMemberConsole(ctx: BaseContext, options: MemberConsole
         ]);
         return {
           status,
-          standing,
+          standing: standing && withVerification(standing, verification),
           isOnAws,
           needsAttention,
           next: next && { text: next.text, command: next.argv && formatCommand(...next.argv) },
@@ -145,24 +148,39 @@ export async function openMemberConsole(ctx: BaseContext, options: MemberConsole
     actions: {
       'register-copy': ({ destination }) =>
         createTask(`Register ${destination.bucket}`, async (reporting) => {
+          const before = (await own.readOwnStatus(reporting)).status?.destination;
           const registered = await own.registerOwnBucket(reporting, destination);
-          verification = null;
+          // Registering the same bucket again repairs no file.
+          if (before?.kind !== 'bucket' || before.bucket !== destination.bucket) verification = null;
           return describeCheck(await own.waitForOwnCheck(reporting, registered));
         }),
-      'check-copy': () =>
-        createTask('Check my storage', async (reporting) =>
-          describeCheck(await own.waitForOwnCheck(reporting, await own.requestOwnCheck(reporting))),
-        ),
+      'check-copy': () => ({ ...check, isCancellable: true }),
       'pause-copy': () => createChange('Pause deliveries', own.pauseOwnDeliveries),
       'resume-copy': () => createChange('Start deliveries', own.resumeOwnDeliveries),
       leave: () => createChange('Leave the network', own.leaveNetwork),
-      ...(publicKey.length > 0 && { 'verify-copy': () => verify }),
+      ...(publicKey.length > 0 && { 'verify-copy': () => ({ ...verify, isCancellable: true }) }),
+      ...CANCEL_ACTION,
     },
   });
   const reuse = { maxAgeMs: POLL_MS.idle, failureMs: POLL_MS.idle };
   return createConsoleService(ctx, options, ({ cache }) =>
     createSource(() => cache.read('status', reuse, readStatusInTime)),
   );
+}
+
+/** A verification that could not tell does not replace one that has failed. */
+function pickVerification(earlier: Verification | null, newest: Verification): Verification {
+  const failed = earlier?.status === 'violated' ? [earlier] : [];
+  const kind = newest.status === 'unknown' ? 'reached' : 'read';
+  return listOpenFaults(failed, 'damaged', { kind, covers: () => true })[0] ?? newest;
+}
+
+/** The member's own reading of its files overrides the operator's records. */
+function withVerification(standing: Standing, verification: Verification | null): Standing {
+  const isDelivered = standing.copy === 'complete' || standing.copy === 'manifests-only';
+  return isDelivered && verification?.status === 'violated'
+    ? { ...standing, copy: 'unconfirmed', seenCompleteAt: null }
+    : standing;
 }
 
 function describeOwnStatus({ member, standing }: own.OwnStatus, events: readonly string[] = []): OutcomeJson {

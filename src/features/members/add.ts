@@ -14,7 +14,7 @@ import { enableDeliveries, storeMemberAction } from './update.ts';
 
 export interface AddMemberRequest extends MemberDestinationOptions {
   readonly member: string;
-  /** Makes the member a backup target if the check passes. */
+  /** Makes the member a backup target if the check passes, and ends a suspension by an operator. */
   readonly deliver?: boolean;
   /** Registers the destination anew even if it is unchanged, so that all files are delivered to it again. */
   readonly again?: boolean;
@@ -31,7 +31,7 @@ export async function addCheckedMember(ctx: Context, request: AddMemberRequest):
   if (destination.kind === 'folder') await assertSeparateFolder(registry, id, destination.path);
   else if (isAwsBucketDestination(destination) && getOperatorAwsAccount(ctx.config) === undefined)
     throw new OperatorAccountMissing(id);
-  let member = await registerDestination(registry, id, destination, again);
+  let member = await registerDestination(registry, id, destination, again, { keepsSuspension: deliver !== true });
   if (chainFiles !== undefined) member = await storeMemberAction(registry, member, { what: 'set', chainFiles });
   const deployed = await openAwsDeliveryIfDeployed(registry);
   if (deployed?.serves(member) === true) {

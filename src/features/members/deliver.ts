@@ -1,4 +1,4 @@
-import { READ_BACK_FAULTS } from '#core/members/delivery.ts';
+import { isFileFault } from '#core/members/check-reports.ts';
 import { isAwaited, type Member } from '#core/members/members.ts';
 import { VaultOutdated } from '#vault/members/compare-logs.ts';
 import type { Context } from '../shared/context.ts';
@@ -57,7 +57,7 @@ export async function runDelivery(ctx: Context, request: DeliverRequest): Promis
   for (const message of warnings) ctx.report({ type: 'warning', message });
   const isSelected = (member: Member) => only === undefined || member.member === only.member;
   await recheckWaitingMembers(registry, isSelected);
-  const all = await deliverLocally(ctx, registry, { takes: isSelected, now: only !== undefined });
+  const all = await deliverLocally(ctx, registry, { takes: isSelected, now: only !== undefined, looksFor: 'all' });
   const local = only === undefined ? all : { ...all, unreadable: [] };
   const execution = only === undefined ? await deployed?.start() : undefined;
   const isEmpty = local.results.length + local.unreadable.length + local.damages.length === 0;
@@ -66,10 +66,14 @@ export async function runDelivery(ctx: Context, request: DeliverRequest): Promis
 }
 
 /** The worst outcome decides. Paused deliveries are not a failure. */
-export function getWorstDeliveryStatus({ results, unreadable, damages }: LocalDelivery): DeliveryFinished['status'] {
+export function getWorstDeliveryStatus({
+  results,
+  unreadable,
+  damages,
+}: Omit<LocalDelivery, 'chainFiles'>): DeliveryFinished['status'] {
   if (damages.some((error) => error instanceof VaultOutdated)) return 'VAULT_BEHIND';
   if (unreadable.length + damages.length > 0) return 'DAMAGED';
-  if (results.some(({ fault }) => READ_BACK_FAULTS.includes(fault?.name ?? ''))) return 'TAMPERED';
+  if (results.some(({ fault }) => fault !== undefined && isFileFault(fault))) return 'TAMPERED';
   const outcomes = results.map(({ outcome }) => outcome).filter((outcome) => outcome !== 'off');
   if (outcomes.includes('suspended')) return 'MEMBER_SUSPENDED';
   if (outcomes.some((outcome) => outcome !== 'whole')) return 'MEMBER_FAILED';

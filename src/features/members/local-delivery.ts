@@ -31,12 +31,16 @@ import type { OpenRegistry } from './registry.ts';
 
 export interface LocalDelivery {
   readonly results: readonly DeliveryResult[];
+  /** How many of the stored objects are chain files. */
+  readonly chainFiles: number;
   readonly unreadable: readonly UnreadableMember[];
   /** Damage to a chain or to receipts. Everything else was delivered. */
   readonly damages: readonly LedgerholdError[];
 }
 
-export interface LocalDeliveryOptions extends Pick<DeliverPorts, 'onArrived'>, Pick<DeliverOptions, 'now'> {
+export interface LocalDeliveryOptions
+  extends Pick<DeliverPorts, 'onArrived' | 'looksFor'>,
+    Pick<DeliverOptions, 'now'> {
   /** Filters the members that this machine delivers to; called once for each. Default: all of them. */
   readonly takes?: (member: Member) => boolean;
 }
@@ -45,26 +49,31 @@ export interface LocalDeliveryOptions extends Pick<DeliverPorts, 'onArrived'>, P
 export async function deliverLocally(
   { report, signal }: Pick<BaseContext, 'report' | 'signal'>,
   registry: OpenRegistry,
-  { takes = () => true, now = false, ...callbacks }: LocalDeliveryOptions = {},
+  { takes = () => true, now = false, looksFor = 'oldest', ...callbacks }: LocalDeliveryOptions = {},
 ): Promise<LocalDelivery> {
   const signer = await openVaultSigner(registry.ctx, registry.vault);
   const { members, unreadable } = await readMembers(registry.vault);
   const selected = (await listMembersServedByThisMachine(registry, members)).filter(takes);
   const behind = selected.length === 0 ? undefined : await findRunsOnlyInSecondVault(registry);
-  if (behind !== undefined) return { results: [], unreadable, damages: [behind] };
+  if (behind !== undefined) return { results: [], chainFiles: 0, unreadable, damages: [behind] };
 
   const hasCommonDownloads = selected.length > 1 && !registry.vault.url.startsWith('file:');
   const limit = findBackgroundRateLimit(registry.ctx);
   const source = limit === undefined ? registry.vault : limitReadAhead(registry.vault, limit);
   await using shared = hasCommonDownloads ? await openSharedDownloads(source, report) : undefined;
-  const onObject = createProgressReporter(report);
-  const ports = { ...registry, ...shared, signer, signal, onObject, findsLostFiles: true, ...callbacks };
+  const reportProgress = createProgressReporter(report);
+  let chainFiles = 0;
+  const onObject = (member: string, item: Deliverable) => {
+    if (item.kind === 'file') chainFiles += 1;
+    reportProgress(member, item);
+  };
+  const ports = { ...registry, ...shared, signer, signal, onObject, looksFor, ...callbacks };
   const limited = limit === undefined ? ports : { ...ports, readFile: limitDeliveredFiles(ports, limit) };
 
   const { results, failures } = await deliverToMembers(limited, selected, { now });
   const others = failures.filter((error) => !isDamageError(error));
   if (others.length > 0) throw others[0];
-  return { results, unreadable, damages: failures.filter(isDamageError) };
+  return { results, chainFiles, unreadable, damages: failures.filter(isDamageError) };
 }
 
 async function openSharedDownloads(vault: Vault, report: BaseContext['report']): Promise<SharedDownloads> {

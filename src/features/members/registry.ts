@@ -33,6 +33,7 @@ export async function openOrInitializeMemberRegistry(ctx: Context): Promise<Open
     network: config.network,
     openDestination: limit === undefined ? open : (member) => limitDestination(open(member), limit),
     by: formatCallerName(ctx),
+    onProgress: (message) => ctx.report({ type: 'progress', message }),
   };
 }
 

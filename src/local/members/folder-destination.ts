@@ -68,6 +68,10 @@ export function createFolderDestination(
     });
     return known;
   };
+  const readSize = async (key: string): Promise<number | undefined> => {
+    await assertCanaryOnce();
+    return (await translateMemberErrors(vault.stat(key)))?.size;
+  };
   let swept: Promise<void> | undefined;
   const destination: Destination = {
     url: vault.url,
@@ -76,12 +80,10 @@ export function createFolderDestination(
       await (swept ??= sweepUnfinishedFiles(tree));
       return putDeliverable(tree, files, item, body, signal);
     },
-    read: async (key) => {
-      await assertCanaryOnce();
-      return (await translateMemberErrors(vault.stat(key))) === undefined
-        ? undefined
-        : translateMemberStreamErrors(vault.read(key));
-    },
+    read: async (key) =>
+      (await readSize(key)) === undefined ? undefined : translateMemberStreamErrors(vault.read(key)),
+    readSize,
+    list: () => translateMemberStreamErrors(vault.list('')),
     mayRead: async () => true,
     check: () => checkMemberFolder(path, tree, `Files of ${network} for ${member} go here.\n`, wasSound),
   };
@@ -197,8 +199,7 @@ const hasAmpleSpace = async (tree: FolderTree, { size }: Deliverable): Promise<b
 /** Rewords a vault's full-disk error for a member's folder. Returns undefined for any other error. */
 export function toMemberDiskFullError(error: unknown, url: string): MemberUnavailable | undefined {
   if (!(error instanceof VaultUnavailable) || !hasDiskFullCode(error.cause)) return undefined;
-  const remedy =
-    'Free space on the disk of that member, or raise the quota there. The delivery then continues by itself.';
+  const remedy = 'Free space on the disk of that member, or raise the quota there.';
   return new MemberUnavailable(`the disk of the member’s folder ${url} is full`, remedy, { cause: error });
 }
 
@@ -210,9 +211,9 @@ const translateMemberErrors = <T>(operation: Promise<T>): Promise<T> =>
     throw toFolderError(error);
   });
 
-async function* translateMemberStreamErrors(bytes: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
+async function* translateMemberStreamErrors<T>(chunks: AsyncIterable<T>): AsyncGenerator<T> {
   try {
-    yield* bytes;
+    yield* chunks;
   } catch (error) {
     throw toFolderError(error);
   }

@@ -36,8 +36,11 @@ export function checkMemberDeliveries({ member, chains, lastReceiptAt }: MemberS
   const resume = `\`ledgerhold members resume ${id}\` to deliver again.`;
   // Somebody chose that, so it raises no alarm. But it must not be forgotten.
   if (fault?.name === MANUAL_SUSPENSION_FAULT) {
+    const obstacle = member.check?.faults[0];
     const text = `${id} is suspended, and gets nothing: ${fault.message}`;
-    return [{ ...toWarnFinding('MEMBER_SUSPENDED', text, `Run ${resume}`), subject: id }];
+    const remedy =
+      obstacle === undefined ? `Run ${resume}` : `${obstacle.message}. ${obstacle.remedy} Then run ${resume}`;
+    return [{ ...toWarnFinding('MEMBER_SUSPENDED', text, remedy), subject: id }];
   }
   if (isInvitationOverdue(member, now)) return [toInvitationFinding(member)];
 

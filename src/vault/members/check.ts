@@ -1,12 +1,7 @@
 import pLimit from 'p-limit';
+import { type Destination, MemberRefused, MemberUnavailable, toMemberFault } from '#core/members/delivery.ts';
 import {
-  createMissingAtMemberFault,
-  type Destination,
-  MemberRefused,
-  MemberUnavailable,
-  toMemberFault,
-} from '#core/members/delivery.ts';
-import {
+  type CheckReport,
   isAwaited,
   isDeliveryDue,
   isDestinationCheckDue,
@@ -16,55 +11,104 @@ import {
   type MemberFault,
 } from '#core/members/members.ts';
 import { toInstant } from '#core/names.ts';
-import { mapConcurrent } from '#io/async/map-concurrent.ts';
-import { readCurrentRegistrationReceipts } from './deliveries.ts';
-import { findNewestDocumentSeq, RECEIPTS } from './documents.ts';
+import { formatCount } from '#core/text/format-count.ts';
+import { ColdObject } from '#core/vault.ts';
+import { isDamageError } from './deliverables.ts';
+import {
+  compareTamperedFiles,
+  type DeliveredCopy,
+  type Inspection,
+  listLostFileFaults,
+  readDeliveredFiles,
+} from './inspect-copy.ts';
 import { type RegistryPorts, updateMember } from './members.ts';
 
 export interface CheckPorts extends RegistryPorts {
   readonly openDestination: (member: Member) => Destination;
   readonly signal?: AbortSignal;
+  /** Called only while a check is slow. */
+  readonly onProgress?: (message: string) => void;
 }
 
 /**
- * Tests a member's destination by using it, and records the result. Rejects with `MemberUnavailable`, with the reason
- * of `signal`, or with `MemberActRefused` if another destination was registered meanwhile.
+ * Tests a member's destination by using it, looks for every delivered file if it may, and records the result. Rejects
+ * with `MemberUnavailable`, with the reason of `signal`, with `MemberActRefused` if another destination was registered
+ * meanwhile, or with the error of a receipt that cannot be read.
  */
-export async function runDestinationCheck(
-  ports: CheckPorts,
-  member: Member,
-  { looksForFiles = false } = {},
-): Promise<Member> {
-  const destination = ports.openDestination(member);
-  const faults = [...(await destination.check(ports.signal))];
-  const reads = faults.length === 0 && (await probeReadAccess(destination, faults, ports.signal));
-  if (looksForFiles && reads) faults.push(...(await listLostFileFaults(ports, member)));
+export const runDestinationCheck = (ports: CheckPorts, member: Member): Promise<Member> =>
+  inspectWithProgress(ports, member, async (inspection) => {
+    const { destination, signal } = inspection;
+    const faults = [...(await destination.check(signal))];
+    const reads = faults.length === 0 && (await probeReadAccess(destination, faults, signal));
 
-  const at = toInstant(ports.clock.now());
-  const report = { at, faults, reads };
-  return (await updateMember(ports, member.member, { what: 'check', since: member.since, report })).value;
+    // Taken before the receipts are read, so that the check covers every receipt that is older.
+    const at = toInstant(ports.clock.now());
+    const record = async ({ comparedKeys = [], ...found }: Findings) => {
+      signal.throwIfAborted();
+      const action = { what: 'check', since: member.since, report: { at, ...found }, comparedKeys } as const;
+      return (await updateMember(ports, member.member, action)).value;
+    };
+    if (!reads) return record({ faults, reads });
+
+    const files = await readDeliveredFiles(ports.vault, member).catch(async (error: unknown) => {
+      // Otherwise the check would stay due, and an old receipt would stop all later deliveries.
+      if (isDamageError(error) || error instanceof ColdObject) await record({ faults });
+      throw error;
+    });
+    return record(await inspectFiles(inspection, { vault: ports.vault, member, files }));
+  });
+
+type Findings = Omit<CheckReport, 'at'> & { readonly comparedKeys?: readonly string[] };
+
+async function inspectFiles(inspection: Inspection, copy: DeliveredCopy): Promise<Findings> {
+  try {
+    const lost = await listLostFileFaults(inspection, copy.files);
+    const { comparedKeys, faults: tampered } = await compareTamperedFiles(inspection, copy);
+
+    // A bucket gives the same answer for a missing file as for a permission that was withdrawn meanwhile.
+    const reliesOnAbsence = lost.length + comparedKeys.length > 0;
+    if (reliesOnAbsence && (await inspection.destination.mayRead?.(inspection.signal)) !== true)
+      return { faults: [], reads: false };
+    return { faults: [...tampered, ...lost], reads: true, comparedKeys };
+  } catch (error) {
+    if (!(error instanceof MemberRefused)) throw error;
+    return { faults: [error.fault], reads: false };
+  }
 }
 
-/** Looks for every object that the receipts list. One fault is enough, because delivering again finds all. */
-async function listLostFileFaults(ports: CheckPorts, member: Member): Promise<MemberFault[]> {
-  if (member.destination?.kind === 'bucket') return [];
+const PROGRESS_INTERVAL_MS = 3000;
 
-  const newest = await findNewestDocumentSeq(ports.vault, RECEIPTS, member.member);
-  const keys = new Set<string>();
-  for await (const { value } of readCurrentRegistrationReceipts(ports.vault, member, newest))
-    for (const { key } of value.delivered) keys.add(key);
+/** Opens the member's destination for `work`, and reports how far it is. */
+export async function inspectWithProgress<T>(
+  { openDestination, onProgress, signal = AbortSignal.any([]) }: CheckPorts,
+  member: Member,
+  work: (inspection: Inspection) => Promise<T>,
+): Promise<T> {
+  const destination = openDestination(member);
+  let progress = `waiting for ${destination.url} to answer`;
+  let reported = '';
+  const onFile = (count: number, total: number) => {
+    progress = `${count} of ${formatCount(total, 'file')} checked`;
+  };
+  const report = () => {
+    if (progress !== reported) onProgress?.(`Checking ${member.member}: ${progress}`);
+    reported = progress;
+  };
 
-  const loss = await findLostFile(ports, member, [...keys]);
-  if (loss instanceof MemberUnavailable) throw loss;
-  return loss === undefined ? [] : [loss.fault];
+  const timer = setInterval(report, PROGRESS_INTERVAL_MS).unref();
+  try {
+    return await work({ destination, signal, onFile });
+  } catch (error) {
+    // A cancelled check says nothing about the member.
+    signal.throwIfAborted();
+    throw error;
+  } finally {
+    clearInterval(timer);
+  }
 }
 
 /** Tests whether the destination can be read. If the member's store refuses the request, appends to `faults`. */
-async function probeReadAccess(
-  destination: Destination,
-  faults: MemberFault[],
-  signal = AbortSignal.any([]),
-): Promise<boolean> {
+async function probeReadAccess(destination: Destination, faults: MemberFault[], signal: AbortSignal): Promise<boolean> {
   try {
     return (await destination.mayRead?.(signal)) === true;
   } catch (error) {
@@ -95,43 +139,17 @@ export async function checkMemberOrMarkDegraded(
 }
 
 /**
- * Like `runDestinationCheck`, for a check that a person has asked for. It also looks for the delivered files. If the store
- * does not answer, that is recorded before this rejects, and the check stays due: the last passed one must not stand for the present.
+ * Like `runDestinationCheck`, for a check that a person has asked for. If the store does not answer, that is recorded
+ * before this rejects, and the check stays due: the last passed one must not stand for the present.
  */
 export async function runRequestedCheck(ports: CheckPorts, member: Member): Promise<Member> {
   try {
-    return await runDestinationCheck(ports, member, { looksForFiles: true });
+    return await runDestinationCheck(ports, member);
   } catch (error) {
     if (!(error instanceof MemberUnavailable)) throw error;
     const asked = (await updateMember(ports, member.member, { what: 'ask' })).value;
     if (asked.state !== 'suspended')
       await updateMember(ports, member.member, { what: 'degrade', since: member.since, fault: toMemberFault(error) });
-    throw error;
-  }
-}
-
-/**
- * A delivery shows nothing about the files that were sent before it. This looks for them in a folder or store.
- * Resolves to the error that a write would have thrown, or to undefined if they are there.
- */
-export async function findLostFile(
-  { openDestination, signal }: CheckPorts,
-  member: Member,
-  deliveredKeys: readonly string[],
-): Promise<MemberRefused | MemberUnavailable | undefined> {
-  if (member.destination?.kind === 'bucket') return undefined;
-
-  const destination = openDestination(member);
-  const assertPresent = async (key: string) => {
-    // The bytes stay unread, because a member may archive its copy.
-    const bytes = await destination.read?.(key, signal ?? AbortSignal.any([]));
-    if (bytes === undefined) throw new MemberRefused(createMissingAtMemberFault(destination.url, key));
-  };
-  try {
-    await mapConcurrent(deliveredKeys, assertPresent);
-    return undefined;
-  } catch (error) {
-    if (error instanceof MemberRefused || error instanceof MemberUnavailable) return error;
     throw error;
   }
 }

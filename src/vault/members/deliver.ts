@@ -1,3 +1,4 @@
+import { tryRead } from '#core/errors.ts';
 import { type Destination, isSubscribedToChain, toMemberFault } from '#core/members/delivery.ts';
 import {
   isDeliveryDue,
@@ -6,26 +7,28 @@ import {
   MemberActRefused,
   type MemberFault,
 } from '#core/members/members.ts';
+import { allowsReadBack } from '#core/members/read-back.ts';
 import { type DeliveryTotals } from '#core/verify/delivery-totals.ts';
 import { mapConcurrent } from '#io/async/map-concurrent.ts';
 import { FORMAT_KEY, getChainManifestKey } from '../layout/layout.ts';
 import { listVaultSubfolderNames } from '../logs/manifests.ts';
-import { checkMemberOrMarkDegraded, findLostFile } from './check.ts';
+import { type CheckPorts, checkMemberOrMarkDegraded, inspectWithProgress } from './check.ts';
 import { VaultOutdated } from './compare-logs.ts';
 import { readDeliveredState } from './deliveries.ts';
 import { type DeliverySessionPorts, MemberDeliverySession } from './delivery-session.ts';
 import { type DeliverBounds, deliverChains } from './delivery-walk.ts';
+import { listLostFileFaults, readDeliveredFiles } from './inspect-copy.ts';
 import { type RegistryPorts, readMember, updateMember } from './members.ts';
 import type { ReportComparison } from './newer-copy.ts';
 import { shareComparisons } from './newer-copy.ts';
 
 export type { DeliverBounds } from './delivery-walk.ts';
 
-export interface DeliverPorts extends DeliverySessionPorts, RegistryPorts {
+export interface DeliverPorts extends DeliverySessionPorts, RegistryPorts, Pick<CheckPorts, 'onProgress'> {
   /** Returns the destination for a member's files. Makes no network call. */
   readonly openDestination: (member: Member) => Destination;
-  /** Whether to look for files that a copy has lost. See `findLostFile`. */
-  readonly findsLostFiles?: boolean;
+  /** Which delivered files to look for afterwards, if the member allows reading. Default: none. */
+  readonly looksFor?: 'all' | 'oldest';
   /** Called when the delivery to one member has ended. */
   readonly onArrived?: (member: string, end: DeliveryResult | undefined) => void;
 }
@@ -38,7 +41,7 @@ export interface DeliverOptions extends DeliverBounds {
 /** How a delivery ended for one member. */
 export interface DeliveryResult {
   readonly member: string;
-  /** `more`: the member still lacks objects. `later`: the member is degraded, and its next try comes later. */
+  /** `whole`: all was delivered. `more`: the member still lacks objects. `later`: the member is degraded, and its next try comes later. */
   readonly outcome: 'whole' | 'more' | 'failed' | 'suspended' | 'later' | 'off';
   /** Objects stored in this delivery. */
   readonly objects: number;
@@ -150,12 +153,8 @@ async function recordDeliveryOutcome(ports: DeliverPorts, session: MemberDeliver
   const end = { member, objects: count, totals };
   if (session.isWithdrawn) return { ...end, outcome: 'off' };
   try {
-    const looks = ports.findsLostFiles === true && session.refusal === undefined;
-    const loss = looks ? await findLostFile(ports, session.member, listOldestDeliveredKeys(session)) : undefined;
-    const refusal = session.refusal ?? loss;
-
-    // A check may name the cause of a loss. And a delivery that has sent nothing is no evidence that a fault has ended.
-    if (loss?.kind === 'refused' || (refusal === undefined && count === 0 && state === 'degraded')) {
+    const { refusal } = session;
+    if (refusal === undefined && (await isCheckNeeded(ports, session))) {
       const { state: found, fault } = (await checkMemberOrMarkDegraded(ports, session.member)).member;
       if (fault !== null) return { ...end, outcome: found === 'suspended' ? 'suspended' : 'failed', fault };
     }
@@ -173,6 +172,28 @@ async function recordDeliveryOutcome(ports: DeliverPorts, session: MemberDeliver
     if (error instanceof MemberActRefused) return { ...end, outcome: 'off' };
     throw error;
   }
+}
+
+/** A delivery shows nothing about the files that were sent before it. Only a check records what the copy has. */
+async function isCheckNeeded(ports: DeliverPorts, session: MemberDeliverySession): Promise<boolean> {
+  const { member, count, lastReceiptAt } = session;
+  // A delivery that has sent nothing is no evidence that a fault has ended.
+  if (count === 0 && member.state === 'degraded') return true;
+  if (ports.looksFor === undefined || !allowsReadBack(member) || lastReceiptAt === undefined) return false;
+  if (ports.looksFor === 'all' && (member.check?.at ?? '') <= lastReceiptAt) return true;
+
+  // Each check adds a version to the registry, so a look that finds nothing new is not recorded.
+  // oxlint-disable-next-line ledgerhold/no-dropped-failure -- the check that follows reports the failure
+  const look = await tryRead(() =>
+    inspectWithProgress(ports, member, async (inspection) => {
+      if (ports.looksFor === 'all')
+        return (await listLostFileFaults(inspection, await readDeliveredFiles(ports.vault, member))).length > 0;
+
+      const readSize = async (key: string) => inspection.destination.readSize?.(key, ports.signal);
+      return (await mapConcurrent(listOldestDeliveredKeys(session), readSize)).includes(undefined);
+    }),
+  );
+  return look.failure !== undefined || look.value;
 }
 
 /** The oldest files, which go first if a copy is emptied or its files expire. */

@@ -104,6 +104,11 @@ export class MemberDeliverySession {
     return this.#state.totals;
   }
 
+  /** Undefined if nothing was delivered to this registration. */
+  get lastReceiptAt(): string | undefined {
+    return this.isNew ? undefined : this.#state.head?.value.at;
+  }
+
   isSubscribed(node: string): boolean {
     return [this.member, this.#newest ?? this.member].every((member) => isSubscribedToChain(member, node));
   }

@@ -39,6 +39,7 @@ interface Call {
  */
 export function withIdleTimeout(destination: Destination, state: IdleTimeoutState): Destination {
   const { url } = destination;
+  const list = destination.list?.bind(destination);
   const { call: callWithIdleTimeout, trackUpload: resetIdleTimerOnEachChunk } = createIdleGuard(url, state);
   return {
     url,
@@ -54,6 +55,10 @@ export function withIdleTimeout(destination: Destination, state: IdleTimeoutStat
         return bytes && withIdleTimeoutPerChunk(bytes, callWithIdleTimeout);
       },
     }),
+    ...(destination.readSize && {
+      readSize: (key, signal) => callWithIdleTimeout(async () => destination.readSize?.(key, signal)),
+    }),
+    ...(list && { list: () => withIdleTimeoutPerChunk(list(), callWithIdleTimeout) }),
     ...(destination.mayRead && {
       mayRead: (signal) => callWithIdleTimeout(async () => (await destination.mayRead?.(signal)) === true),
     }),
@@ -113,12 +118,12 @@ function createIdleGuard(url: string, { timer, stuck }: IdleTimeoutState) {
   return { call: callWithIdleTimeout, trackUpload: resetIdleTimerOnEachChunk };
 }
 
-/** Passes the bytes through, with a separate idle timeout for each chunk. */
-async function* withIdleTimeoutPerChunk(
-  bytes: AsyncIterable<Uint8Array>,
-  callWithIdleTimeout: (step: () => Promise<IteratorResult<Uint8Array>>) => Promise<IteratorResult<Uint8Array>>,
-): AsyncGenerator<Uint8Array> {
-  const iterator = bytes[Symbol.asyncIterator]();
+/** Passes the chunks through, with a separate idle timeout for each. */
+async function* withIdleTimeoutPerChunk<T>(
+  chunks: AsyncIterable<T>,
+  callWithIdleTimeout: (step: () => Promise<IteratorResult<T>>) => Promise<IteratorResult<T>>,
+): AsyncGenerator<T> {
+  const iterator = chunks[Symbol.asyncIterator]();
   try {
     for (;;) {
       const step = await callWithIdleTimeout(() => iterator.next());
@@ -134,5 +139,5 @@ async function* withIdleTimeoutPerChunk(
 const createIdleTimeoutError = (url: string): MemberUnavailable =>
   new MemberUnavailable(
     `${url} has not answered for ${IDLE_TIMEOUT_MINUTES} minutes`,
-    'Check that the server of the mount is running, and that `ls` answers there. The next delivery tries again by itself.',
+    'Check that the server of the mount is running, and that `ls` answers there.',
   );

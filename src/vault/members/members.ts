@@ -120,20 +120,21 @@ const MAX_VERSIONS_PER_DAY = 200;
 
 /**
  * Registers a destination. If the member has this destination already, as when a client repeats a call, nothing
- * changes, because a new registration would send all files again; `forceReregistration` asks for exactly that.
+ * changes, because a new registration would send all files again; `again` asks for exactly that.
  * Rejects with `MemberActRefused`, or with `TooManyActs`.
  */
 export async function registerDestination(
   ports: RegistryPorts,
   id: string,
   destination: MemberDestination,
-  forceReregistration = false,
+  again = false,
+  { keepsSuspension = false } = {},
 ): Promise<Member> {
   const dayAgo = ports.clock.now().getTime() - DAY_MS;
   const newest = MemberId.safeParse(id).success ? await readMember(ports.vault, id) : undefined;
   const isCurrent =
     newest !== undefined && isActiveMember(newest.value) && hasSameDestination(newest.value, destination);
-  if (isCurrent && !forceReregistration) return newest.value;
+  if (isCurrent && !again) return newest.value;
   let registered = 0;
   for await (const { at, what } of readVersionsNewestFirst(ports.vault, id, newest)) {
     if (Date.parse(at) <= dayAgo || isInFuture(new Date(at), ports.clock.now())) break;
@@ -141,7 +142,7 @@ export async function registerDestination(
   }
   if (registered >= MAX_REGISTRATIONS_PER_DAY)
     throw createRateLimitError(`${id} was registered ${registered} times within a day`);
-  return (await updateMember(ports, id, { what: 'register', destination })).value;
+  return (await updateMember(ports, id, { what: 'register', destination, keepsSuspension })).value;
 }
 
 /** Whether anybody except the actor `by` has changed a member since the given version number. */

@@ -13,13 +13,15 @@ export function createStoreDestination(open: () => Promise<Vault>, url: string, 
   let opened: Promise<Vault> | undefined;
   const use = <T>(request: (store: Vault) => Promise<T>): Promise<T> =>
     (opened ??= open()).then(request).catch((error: unknown) => Promise.reject(toMemberError(error)));
-  async function* read(key: string): AsyncGenerator<Uint8Array> {
+  async function* stream<T>(request: (store: Vault) => AsyncIterable<T>): AsyncGenerator<T> {
     try {
-      yield* await use(async (store) => store.read(key));
+      yield* await use(async (store) => request(store));
     } catch (error) {
       throw toMemberError(error);
     }
   }
+  const read = (key: string) => stream((store) => store.read(key));
+  const readSize = async (key: string) => (await use((store) => store.stat(key)))?.size;
   return {
     url,
     async put(item, body, signal) {
@@ -44,7 +46,9 @@ export function createStoreDestination(open: () => Promise<Vault>, url: string, 
       if ((await computeStreamSha256(read(item.key))) === item.sha256) return { outcome: 'same' };
       throw new MemberRefused(createTamperedFault(url, item.key));
     },
-    read: async (key) => ((await use((store) => store.stat(key))) === undefined ? undefined : read(key)),
+    read: async (key) => ((await readSize(key)) === undefined ? undefined : read(key)),
+    readSize,
+    list: () => stream((store) => store.list('')),
     mayRead: async () => true,
     check: () => use((store) => findFaults(store, wasSound)),
   };

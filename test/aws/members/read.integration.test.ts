@@ -69,3 +69,12 @@ test('aborting a read from a member’s bucket rejects with the abort reason', a
   setTimeout(() => controller.abort(reason), 20);
   await expect(fixture.streaming.read?.('chain/x', controller.signal)).rejects.toBe(reason);
 });
+
+test('the size of an object is read without its bytes, and a busy bucket is not mistaken for a missing object', async () => {
+  const readSize = (key: string) => fixture.streaming.readSize?.(key, never);
+  expect([await readSize('chain/x'), await readSize('chain/absent')]).toEqual([bytes.length, undefined]);
+  expect(fixture.fake.log.map(({ operation }) => operation)).toEqual(['HeadObject', 'HeadObject']);
+
+  fixture.fake.plan('HeadObject', { status: 503, code: 'SlowDown' }, 9);
+  expect(await errorOf(readSize('chain/x'))).toBeInstanceOf(MemberUnavailable);
+});

@@ -84,3 +84,15 @@ test('a member is told to register again only if it can', () => {
   expect(advise({ mayReturn: false })).toBeNull();
   expect(advise({ mayReturn: true, destination: FOLDER })).toBeNull();
 });
+
+const READ = { at: toTime('08:40'), faults: [], reads: true };
+
+test.each<[string, Partial<MemberFacts>, string | null]>([
+  ['a check after the last delivery', { check: READ }, READ.at],
+  ['a check that may not read', { check: { ...READ, reads: false } }, null],
+  ['a check before the last delivery', { check: READ, lastReceiptAt: toTime('08:50') }, null],
+  ['a check before a fault', { check: READ, ...FAILING }, null],
+  ['a check during a backfill', { check: READ, behind: BEHIND }, null],
+])('when a copy was seen complete, after %s', (_, facts, at) => {
+  expect(judge(facts).seenCompleteAt).toBe(at);
+});

@@ -6,6 +6,9 @@ import * as fc from 'fast-check';
 import type { ViewData, ViewName } from '#features/console/contract.ts';
 import { readTestTime } from '../../support/clock.ts';
 import { CHAIN, type ChainSite, MEMBERS, openSiteConsole, startChainSite } from '../../support/console/chain-site.ts';
+import { MemberFiles } from '../../support/console/member-files.ts';
+import { loadTestContext } from '../../support/context.ts';
+import { VirtualServe } from '../../support/load/virtual-serve.ts';
 import { listSeeds } from '../../support/seeds.ts';
 
 type Console = Awaited<ReturnType<typeof openSiteConsole>>;
@@ -105,5 +108,102 @@ test.each(listSeeds(1))(
       expect([step, problem ?? summary[0]]).toEqual([step, expect.stringContaining(expected)]);
     }
     expect(await readdir(site.cwd)).toContain(`report-${names.length - 1}`);
+  },
+);
+
+/** The steps that leave the vault whole, so that a member can always get its files again. */
+const MEMBER_STEPS = [
+  'back up on the page',
+  'back up by hand',
+  'suspend',
+  'resume',
+  'pause by hand',
+  'deliver again',
+  'unmount or mount a disk',
+  'empty a folder',
+];
+const FILE_FAULTS = ['delete', 'cut', 'restore'] as const;
+const LOOKS = ['check', 'deliver on the page', 'deliver by hand'];
+/** More could exceed a member’s ten registrations a day. */
+const ROUNDS = 8;
+
+test.each(listSeeds(1).flatMap((seed) => [[seed, 'without'] as const, [seed, 'with'] as const]))(
+  'no copy is called complete once a lost file was seen, and the next steps repair it (seed %d, %s serve)',
+  async (seed, mode) => {
+    await using serve = new VirtualServe(readTestTime().getTime() + 600_000);
+    await using site = await startChainSite(serve.clock.now);
+    const page = await openSiteConsole(site, serve.clock.now, { offline: true });
+    if (mode === 'with')
+      await serve.start(await loadTestContext({ cwd: site.cwd, clock: serve.clock, signal: serve.signal }));
+
+    const member = 'bank-a';
+    const files = new MemberFiles(site.cwd, member);
+    const world = { site, page, member };
+    const log: string[] = [];
+    const readStanding = async () => {
+      page.service.refresh();
+      return (await page.readStanding(member)) ?? Promise.reject(new Error(`${member} is not listed`));
+    };
+
+    /** The files that were wrong when Ledgerhold had to look, and have been wrong ever since. */
+    let seenWrong: string[] = [];
+    async function run(name: string, step: () => Promise<unknown>): Promise<void> {
+      log.push(name);
+      const before = await readStanding();
+      await step();
+
+      const wrong = await files.listWrong();
+      const hasLooked = name === 'check' || (LOOKS.includes(name) && before.phase === 'active');
+      if (files.isMounted()) seenWrong = hasLooked ? wrong : seenWrong.filter((key) => wrong.includes(key));
+
+      const { copy, seenCompleteAt, faults, phase } = await readStanding();
+      const isNewlySeen = typeof seenCompleteAt === 'string' && seenCompleteAt !== before.seenCompleteAt;
+      const blamed =
+        name === 'check' && files.isMounted() ? faults.flatMap(({ message }) => files.findKey(message) ?? []) : [];
+      const endsSuspension = before.phase === 'suspended' && phase !== 'suspended' && !name.includes('resume');
+      expect({
+        log,
+        hidden: copy === 'complete' ? seenWrong : [],
+        overlooked: isNewlySeen ? wrong : [],
+        wronglyBlamed: blamed.filter((key) => !wrong.includes(key)),
+        endsSuspension,
+      }).toEqual({ log, hidden: [], overlooked: [], wronglyBlamed: [], endsSuspension: false });
+    }
+    const wait = () => run('wait', () => serve.pass(90, async () => {}));
+    const take = (name: string) => run(name, async () => STEPS[name]?.(world));
+
+    /** Does what the page prints, and nothing else. */
+    async function followNextSteps(): Promise<void> {
+      for (let attempt = 0; attempt < 8; attempt += 1) {
+        await wait();
+        await take('check');
+        const { next, faults } = await readStanding();
+        if (next === null) break;
+
+        await run(`${next.argv?.join(' ')}`, async () => {
+          if (faults.some(({ name }) => name === 'NO_SUCH_FOLDER')) await toggleDisk(site, member);
+          if (next.text.includes('moved away')) for (const { message } of faults) await files.moveAway(message);
+          await site.cli(...(next.argv ?? []));
+        });
+      }
+      const seenCompleteAt = serve.clock.now().toISOString();
+      expect([log, await files.listWrong()]).toEqual([log, []]);
+      expect([log, await readStanding()]).toMatchObject([log, { phase: 'active', copy: 'complete', seenCompleteAt }]);
+    }
+
+    const round = fc.record({
+      step: fc.constantFrom(...MEMBER_STEPS),
+      fault: fc.constantFrom(...FILE_FAULTS),
+      file: fc.nat(),
+      look: fc.constantFrom(...LOOKS),
+    });
+    const rounds = await fc.sample(round, { seed, numRuns: ROUNDS, unbiased: true });
+    for (const [n, { step, fault, file, look }] of rounds.entries()) {
+      await run(`${fault} a file`, () => files[fault](file));
+      await take(look);
+      await take(step);
+      await wait();
+      if (n % 4 === 3) await followNextSteps();
+    }
   },
 );

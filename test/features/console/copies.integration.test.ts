@@ -1,4 +1,4 @@
-import { glob, rm } from 'node:fs/promises';
+import { copyFile, glob, rename, rm, symlink } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
 import { readMember } from '#vault/members/members.ts';
@@ -98,4 +98,62 @@ test('"Deliver now" does not count a member without the blocks as having all bac
     message: '1 of 2 members have received all backups',
     details: [expect.anything(), expect.stringMatching(/^bank-a .*manifests only/)],
   });
+});
+
+test('a disk that returns without a file does not end the fault, and the file put back does', async () => {
+  const page = await openSiteConsole(site, serve.clock.now);
+  const [file = ''] = await site.listChainFiles(COPY);
+  await rename(join(site.cwd, member), join(site.cwd, 'away'));
+  await page.act({ kind: 'check', member });
+  await rename(join(site.cwd, 'away'), join(site.cwd, member));
+  await lose(file);
+
+  for (const action of [{ kind: 'deliver' }, { kind: 'check', member }, { kind: 'deliver' }]) {
+    await page.act(action);
+    expect(await page.readStanding(member)).toMatchObject({
+      copy: 'unconfirmed',
+      faults: [{ name: 'MISSING_AT_MEMBER' }],
+    });
+  }
+
+  await copyFile(join(site.cwd, 'vault', file), join(site.cwd, COPY, file));
+  expect((await page.act({ kind: 'check', member }))?.details.join()).not.toContain('missing');
+  expect(await page.readStanding(member)).toMatchObject({ phase: 'repaired', faults: [] });
+});
+
+test('a suspended member gets its lost files again, but only after the operator has resumed it', async () => {
+  const page = await openSiteConsole(site, serve.clock.now);
+  await site.cli('members', 'set', member, '--no-chain-files', '--chains', 'consortium');
+  expect((await page.read('members')).members[0]?.receives).toBe('the manifests, but no blocks, of consortium');
+  await page.act({ kind: 'suspend', member });
+  await lose('format.json');
+  await page.act({ kind: 'check', member });
+  expect((await page.readStanding(member))?.next?.argv).toContain('--again');
+
+  await page.act({ kind: 'deliver-again', member });
+  expect(await page.readStanding(member)).toMatchObject({
+    phase: 'suspended',
+    next: { argv: ['members', 'resume', member] },
+  });
+  expect(await page.act({ kind: 'resume', member })).toMatchObject({ severity: 'ok' });
+
+  await page.act({ kind: 'suspend', member });
+  expect(await site.cli('members', 'add', member, '--again', '--deliver')).toMatchObject({ state: 'active' });
+});
+
+test('a link that a member has added to its folder fails no check, and hides no lost file', async () => {
+  await symlink('/', join(site.cwd, COPY, 'chain/link'));
+  expect(await site.cli('members', 'check', member)).toMatchObject({ code: 'CHECKED' });
+  await lose('format.json');
+  expect(await site.cli('members', 'check', member)).toMatchObject({ code: 'CHECK_FAILED' });
+});
+
+test('a delivery with nothing to send adds no version to the registry', async () => {
+  const readVersion = async () => ((await site.cli('members', 'list'))['members'] as { version: number }[])[0]?.version;
+  const deliverLater = async () => {
+    await serve.pass(60, async () => {});
+    await site.cli('deliver');
+    return readVersion();
+  };
+  expect(await deliverLater()).toBe(await deliverLater());
 });

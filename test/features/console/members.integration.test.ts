@@ -123,7 +123,9 @@ test('a delivery that a suspension interrupts counts the files that it has sent'
 test('a member is removed, offered for adding, and added again', async () => {
   expect((await page.read('members')).candidates).toEqual([]);
   expect((await page.act({ kind: 'remove-member', member }))?.message).toMatch(/has left/);
-  expect((await page.read('members')).candidates).toEqual([{ member, hasLeft: true, inviteCommand: null }]);
+  expect((await page.read('members')).candidates).toEqual([
+    { member, hasLeft: true, receives: 'all files of every chain', inviteCommand: null },
+  ]);
   expect(await page.act({ kind: 'deliver-again', member })).toMatchObject({ severity: 'fail' });
 
   await rename(join(site.cwd, member), join(site.cwd, 'away'));

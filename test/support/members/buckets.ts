@@ -25,7 +25,9 @@ export const createAddAndReadPolicy =
   ({ objects }: S3Memory) =>
   (request: S3Request): boolean =>
     isAllowedAddOnly(request) ||
-    (request.operation === 'GetObject' && request.key.startsWith(PREFIX) && objects.has(request.key));
+    (['GetObject', 'HeadObject'].includes(request.operation) &&
+      request.key.startsWith(PREFIX) &&
+      objects.has(request.key));
 
 /** Starts a fake S3 with a member's bucket and policy, and our vault to copy from. Waits are recorded and skipped. */
 export async function startMemberBucketFixture(more: Partial<S3DestinationOptions> = {}) {

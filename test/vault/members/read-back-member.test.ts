@@ -120,7 +120,7 @@ describe('reading back delivered files', () => {
     expect(store.objects.get(key)).toBe(wrong);
     store.objects.set(key, right);
     const report = { ...(await member())?.check, at: Instant.parse('2026-11-02T00:00:00.000Z'), faults: [] };
-    await act('bank-a', { what: 'check', report }, { what: 'resume' });
+    await act('bank-a', { what: 'check', report, comparedKeys: [key] }, { what: 'resume' });
     store.keysRead.length = 0;
     later(HOUR);
     expect((await readBack('bank-a')).outcome).toBe('whole');

@@ -69,7 +69,7 @@ export function define(command: Command, act: HandlerFactory): void {
     .action(act(runAddMember));
   command
     .command('check')
-    .description('test destinations: write a test file, and try to overwrite and delete it, which must be refused')
+    .description('test destinations with a test file, and look for the name and size of every delivered file')
     .argument('[id]', 'default: all registered members')
     .action(act(runCheckMemberDestinations));
   const set = command

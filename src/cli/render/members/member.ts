@@ -1,4 +1,5 @@
 import type { StatusView } from '#core/members/api.ts';
+import { hasReadBackFault } from '#core/members/phase.ts';
 import type { Standing } from '#core/members/standing.ts';
 import { formatBytes } from '#core/text/format-bytes.ts';
 import { formatCount } from '#core/text/format-count.ts';
@@ -13,6 +14,7 @@ import {
   buildLagRows,
   buildNextDeliveryRows,
   buildReadBackRows,
+  buildSeenRows,
   formatDestination,
   formatIndentedLabelTable,
 } from './members.ts';
@@ -42,7 +44,7 @@ function buildStatusRows(
   isVerbose: boolean,
   render: RenderAdvice,
 ): string[][] {
-  const { behind, readBack, environmentBackupTarget: isOn } = status;
+  const { behind, environmentBackupTarget: isOn } = status;
   const lag = isVerbose || isOn ? buildLagRows(status, { ...status, chains: behind }, now) : [];
   return [
     ['destination', formatDestination(status)],
@@ -50,7 +52,8 @@ function buildStatusRows(
     ...buildFaultRows(standing.faults, render),
     ...buildNextDeliveryRows(standing),
     ...(isVerbose || (isOn && lag.length === 0) ? [buildDeliveredRow(status, now)] : []),
-    ...(isVerbose || readBack?.fault ? buildReadBackRows(status, now) : []),
+    ...buildSeenRows(standing, now),
+    ...(isVerbose || hasReadBackFault(status) ? buildReadBackRows(status, now) : []),
     ...lag,
   ];
 }

@@ -22,7 +22,7 @@ export const formatDestination = ({ destination }: Pick<Member, 'destination'>):
     : `s3://${destination.bucket}, ${destination.region}, account ${destination.account}`;
 };
 
-/** Whether a member receives deliveries, and is known to lack nothing. */
+/** Whether a member receives deliveries, and all were made without a known fault. */
 export const isUpToDate = ({ standing: { phase, copy } }: JudgedMember): boolean =>
   phase === 'active' && (copy === 'complete' || copy === 'nothing-due');
 
@@ -38,9 +38,10 @@ export function formatMemberList(list: MemberList, now: Date, isVerbose: boolean
   return [
     render(formatMemberListVerdict(list)),
     ...formatTable(
-      brief.map(({ status }) => [
+      brief.map(({ status, standing }) => [
         status.member.member,
         buildDeliveredRow(status, now).join(' '),
+        buildSeenRows(standing, now).flat().join(' '),
         formatDestination(status.member),
       ]),
     ),
@@ -63,7 +64,7 @@ function formatMemberListVerdict({ members, unreadable, warnings }: MemberList):
   const total = members.filter(({ status }) => status.member.state !== 'left').length + unreadable.length;
   if (total === 0) return NO_MEMBERS;
   if (warnings.length > 0) return 'UNKNOWN: a chain’s backup is damaged, so members may lack files.';
-  return `${members.filter(isUpToDate).length} of ${formatCount(total, 'member has', 'members have')} an up-to-date copy.`;
+  return `${members.filter(isUpToDate).length} of ${formatCount(total, 'member has', 'members have')} received all backups.`;
 }
 
 export const formatMemberResult = (
@@ -148,7 +149,8 @@ function buildProblemRows(standing: Standing, render: RenderAdvice): string[][] 
   const { faults, next } = standing;
   const rows = [...buildFaultRows(faults, render), ...buildNextDeliveryRows(standing)];
   // The remedy of a suspension by an operator names the command already.
-  if (next === null || faults.some(({ name }) => name === MANUAL_SUSPENSION_FAULT)) return rows;
+  const isSuspendedByOperator = faults.some(({ name }) => name === MANUAL_SUSPENSION_FAULT);
+  if (next === null || (isSuspendedByOperator && !standing.needsAttention)) return rows;
 
   const command = next.argv === null ? '' : ` Run \`ledgerhold ${next.argv.join(' ')}\`.`;
   return [...rows, ['next step', render(next.text + command)]];
@@ -165,6 +167,7 @@ export function formatMemberDeliverySummary(
     ...formatIndentedLabelTable([
       ...buildProblemRows(standing, render),
       buildDeliveredRow(status, now),
+      ...buildSeenRows(standing, now),
       ...buildLagRows(status.member, status, now),
     ]),
   ];
@@ -175,6 +178,7 @@ function formatMemberStatus(status: MemberStatus, standing: Standing, now: Date,
   const unverified = `${formatCount(totals.unproven, 'file')} found there before delivery, and not compared`;
   return formatMemberDetails(member, standing, now, render, [
     buildDeliveredRow(status, now),
+    ...buildSeenRows(standing, now),
     ...(totals.unproven === 0 ? [] : [['not verified', unverified]]),
     ...buildReadBackRows(status, now),
     ...buildLagRows(member, status, now),
@@ -186,6 +190,9 @@ export function buildDeliveredRow(status: Pick<MemberStatus, 'totals' | 'lastRec
   const delivered = `${formatCount(totals.files, 'chain file')}, ${formatBytes(totals.bytes)}`;
   return ['delivered', at === null ? 'nothing yet' : `${delivered}, last ${formatTimeAgo(at, now)}`];
 }
+
+export const buildSeenRows = ({ seenCompleteAt }: Standing, now: Date): string[][] =>
+  seenCompleteAt === null ? [] : [['seen complete', formatTimeAgo(seenCompleteAt, now)]];
 
 export function buildLagRows(
   { state }: Pick<Member, 'state'>,

@@ -66,7 +66,7 @@ export function formatNetworkSections(result: NetworkStatus, isVerbose: boolean,
   return [
     ...members.map((member) => formatMemberDeliverySummary(member, now, render)),
     ...result.unreadableMembers.map((member) => formatUnreadableMember(member, render)),
-    upToDate === 0 ? [] : [`${formatCount(upToDate, 'member has', 'members have')} an up-to-date copy.`],
+    upToDate === 0 ? [] : [`${formatCount(upToDate, 'member has', 'members have')} received all backups.`],
     assessment.retired === undefined ? [] : [`Retired: ${assessment.retired.join(', ')}.`],
     formatOtherNodes(result.otherNodes),
     copyRows.length === 0 ? [] : ['Nodes that are not in the config:', ...formatRowsThatHaveText(copyRows)],

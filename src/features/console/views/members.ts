@@ -1,3 +1,4 @@
+import type { Member } from '#core/members/members.ts';
 import type { Standing } from '#core/members/standing.ts';
 import { listUnregisteredMembers, type MembersOverview, readMembersOverview } from '../../members/overview.ts';
 import { judgeMembers } from '../../members/standing.ts';
@@ -25,6 +26,7 @@ export async function readMembersView(reader: VaultReader): Promise<ViewData<'me
       ...member,
       isTarget: member.environmentBackupTarget,
       isDisabled,
+      receives: describeSubscription(member),
       standing: withAdvice(standing),
       nextCommand: standing.next?.argv ? ctx.formatCommand(standing.next.argv) : null,
       behind: chains,
@@ -42,6 +44,14 @@ export async function readMembersView(reader: VaultReader): Promise<ViewData<'me
   };
 }
 
+/** A new registration keeps the subscription of the earlier one. */
+function describeSubscription(member: Member | undefined): string {
+  const chains = member?.chains ?? ['every chain'];
+  if (chains.length === 0) return 'only the public keys, because it subscribes to no chain';
+  const files = member?.chainFiles === false ? 'the manifests, but no blocks,' : 'all files';
+  return `${files} of ${chains.join(', ')}`;
+}
+
 function listCandidates(
   { ctx, configured }: VaultReader,
   { statuses, unreadable }: MembersOverview,
@@ -54,6 +64,8 @@ function listCandidates(
 
     const hasOnlyAccount = 'account' in listed && listed.bucket === undefined && listed.endpoint === undefined;
     const inviteCommand = hasOnlyAccount ? ctx.formatCommand(['members', 'invite', listed.id]) : null;
-    return [{ member: listed.id, hasLeft: known?.state === 'left', inviteCommand }];
+    return [
+      { member: listed.id, hasLeft: known?.state === 'left', receives: describeSubscription(known), inviteCommand },
+    ];
   });
 }

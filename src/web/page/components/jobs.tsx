@@ -1,4 +1,5 @@
-import { shownJobs } from '../store.ts';
+import { isAllowed, shownJobs, startAction } from '../store.ts';
+import { Button } from './buttons.tsx';
 import { Icon } from './icon.tsx';
 import { Note, Sentence } from './text.tsx';
 
@@ -9,7 +10,7 @@ function dismiss(id: string): void {
 /** The progress and results of actions. They stay across views. */
 export const Jobs = () => (
   <section class="jobs" aria-label="Actions" aria-live="polite">
-    {shownJobs.value.map(({ id, title, by, progress, outcome }) => (
+    {shownJobs.value.map(({ id, title, by, progress, isCancellable, outcome }) => (
       <div key={id} class={`job ${outcome?.severity ?? 'active'}`}>
         <Icon name={outcome?.severity ?? 'active'} />
         <div>
@@ -19,6 +20,9 @@ export const Jobs = () => (
           {outcome?.details.map((text) => (
             <Sentence key={text} text={text} />
           ))}
+          {outcome === null && isCancellable === true && isAllowed('cancel') && (
+            <Button label="Cancel" subject={title} onClick={() => startAction({ kind: 'cancel', job: id }, 'Cancel')} />
+          )}
         </div>
         {outcome !== null && (
           <button type="button" class="icon-button" aria-label={`Dismiss: ${title}`} onClick={() => dismiss(id)}>

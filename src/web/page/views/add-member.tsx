@@ -8,27 +8,31 @@ import { isAllowed, startAction } from '../store.ts';
 
 type Candidates = ViewData<'members'>['candidates'];
 
-function addMember({ member, ...destination }: Fields): void {
-  if (member !== undefined) void startAction({ kind: 'add-member', member, ...destination }, `Add ${member}`);
-}
-
 export function AddMemberButton({ candidates }: { candidates: Candidates }) {
+  // What was typed stays until the server has accepted it.
+  const [draft, setDraft] = useState<Fields>({});
+  const addMember = async (fields: Fields) => {
+    const { member, ...destination } = fields;
+    if (member === undefined) return;
+    setDraft(fields);
+    if (await startAction({ kind: 'add-member', member, ...destination }, `Add ${member}`)) setDraft({});
+  };
   if (!isAllowed('add-member')) return null;
   return (
     <ConfirmButton
       label="Add member"
       question="Add a member"
-      onConfirm={addMember}
+      onConfirm={(fields) => void addMember(fields)}
       isPrimary
       canConfirm={candidates.length > 0}
     >
-      <MemberFields candidates={candidates} />
+      <MemberFields candidates={candidates} draft={draft} />
     </ConfirmButton>
   );
 }
 
-function MemberFields({ candidates }: { candidates: Candidates }) {
-  const [name, setName] = useState<string | undefined>(undefined);
+function MemberFields({ candidates, draft }: { candidates: Candidates; draft: Fields }) {
+  const [name, setName] = useState(draft['member']);
   const chosen = candidates.find(({ member }) => member === name) ?? candidates[0];
   if (chosen === undefined) {
     return (
@@ -40,7 +44,7 @@ function MemberFields({ candidates }: { candidates: Candidates }) {
 
   return (
     <>
-      <p>Its destination is checked. Then it receives every file of the chain, which cannot be taken back.</p>
+      <p>If its destination passes a check, it receives {chosen.receives}. That cannot be taken back.</p>
       <label>
         Name
         <select name="member" value={chosen.member} onChange={({ currentTarget }) => setName(currentTarget.value)}>
@@ -50,26 +54,32 @@ function MemberFields({ candidates }: { candidates: Candidates }) {
         </select>
       </label>
       {chosen.hasLeft && <p>It has left the network. If that was its own choice, adding it overrides that choice.</p>}
-      {chosen.inviteCommand !== null && <BucketFields key={chosen.member} inviteCommand={chosen.inviteCommand} />}
+      {chosen.inviteCommand !== null && (
+        <BucketFields
+          key={chosen.member}
+          inviteCommand={chosen.inviteCommand}
+          draft={chosen.member === draft['member'] ? draft : {}}
+        />
+      )}
     </>
   );
 }
 
-const BucketFields = ({ inviteCommand }: { inviteCommand: string }) => (
+const BucketFields = ({ inviteCommand, draft }: { inviteCommand: string; draft: Fields }) => (
   <>
     <p>The config has only its AWS account. Name a bucket in that account. If it has none yet, invite it instead:</p>
     <Snippet text={inviteCommand} />
     <label>
       Bucket
-      <input name="bucket" required />
+      <input name="bucket" defaultValue={draft['bucket']} required />
     </label>
     <label>
       Region
-      <input name="region" placeholder="eu-central-1" required />
+      <input name="region" defaultValue={draft['region']} placeholder="eu-central-1" required />
     </label>
     <label>
       ARN of the bucket’s KMS key, if it has one
-      <input name="kmsKey" />
+      <input name="kmsKey" defaultValue={draft['kmsKey']} />
     </label>
   </>
 );

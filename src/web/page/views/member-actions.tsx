@@ -18,37 +18,44 @@ export function MemberActions({ member: row }: { member: Member }) {
       {isEnabled && isReceiving && (
         <ActionButton action={{ kind: 'deliver', member }} label="Deliver" subject={`to ${member}`} />
       )}
-      {isEnabled && !isReceiving && <ResumeButton member={member} isPaused={!isTarget} />}
-      {hasLostFiles && <DeliverAgainButton member={member} />}
+      {isEnabled && !isReceiving && <ResumeButton {...row} />}
+      {hasLostFiles && <DeliverAgainButton {...row} />}
       {isEnabled && standing.phase !== 'suspended' && <SuspendButton member={member} />}
       <RemoveButton member={member} />
     </div>
   );
 }
 
-function ResumeButton({ member, isPaused }: { member: string; isPaused: boolean }) {
-  if (!isPaused) return <ActionButton action={{ kind: 'resume', member }} label="Resume" subject={member} />;
+function ResumeButton({ member, isTarget, receives }: Member) {
+  if (isTarget) return <ActionButton action={{ kind: 'resume', member }} label="Resume" subject={member} />;
 
   const resume = () => void startAction({ kind: 'resume', member, endsPause: true }, `Resume ${member}`);
   return (
     <ConfirmButton label="Resume" subject={member} question={`End the pause of ${member}?`} onConfirm={resume}>
       <p>
-        Its deliveries are turned off. If the member has paused them itself, this overrides its choice. It then receives
-        all missed files, which cannot be taken back.
+        Its deliveries are turned off. If the member has paused them itself, this overrides its choice. If its
+        destination passes a check, it then receives {receives}. That cannot be taken back.
       </p>
     </ConfirmButton>
   );
 }
 
-function DeliverAgainButton({ member }: { member: string }) {
+function describeRedelivery({ isTarget, standing, receives }: Member): string {
+  if (standing.phase === 'suspended') return `It stays suspended. When you resume it, it receives ${receives}.`;
+  if (!isTarget) return `Its deliveries stay paused. When the pause ends, it receives ${receives}.`;
+  return `If it passes a check, it receives ${receives}.`;
+}
+
+function DeliverAgainButton(row: Member) {
+  const { member, destination } = row;
   const deliver = () => void startAction({ kind: 'deliver-again', member }, `Deliver everything again to ${member}`);
-  const question = `Deliver everything to ${member} again?`;
+  const question = `Deliver to ${member} again?`;
   return (
     <ConfirmButton label="Deliver again" subject={`to ${member}`} question={question} onConfirm={deliver} isPrimary>
-      <p>
-        Its destination is registered anew, and receives all files. If its disk is only not mounted, mount it instead:
-        the files would go to the empty mount point.
-      </p>
+      <p>Its destination is registered anew. {describeRedelivery(row)} No file is overwritten.</p>
+      {destination?.kind === 'folder' && (
+        <p>If its disk is only not mounted, mount it instead: the files would go to the empty mount point.</p>
+      )}
     </ConfirmButton>
   );
 }

@@ -144,8 +144,8 @@ export const MemberState = ({ standing: { phase } }: { standing: Standing }) => 
 );
 
 const COPIES = {
-  complete: 'Has everything',
-  'manifests-only': 'Has only the manifests, no blocks',
+  complete: 'All delivered',
+  'manifests-only': 'Only the manifests delivered, no blocks',
   unconfirmed: 'Not confirmed',
   'nothing-due': 'Nothing to deliver',
 };
@@ -163,6 +163,7 @@ export function MemberBacklog(member: Pick<Member, 'standing' | 'behind' | 'prog
     <>
       {standing.copy === 'behind' ? lacking : COPIES[standing.copy]}
       {hasMeter && <Meter fraction={progress} label={`${Math.floor(progress * 100)} % delivered`} />}
+      {standing.seenCompleteAt !== null && <TimeNote label="seen complete" at={standing.seenCompleteAt} />}
       {since !== undefined && (
         <Note>
           oldest from <Ago at={since} />

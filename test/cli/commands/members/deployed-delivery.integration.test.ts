@@ -92,7 +92,9 @@ describe('members of a deployed network', () => {
     expect(await print('members', 'check')).toMatch(/^There are no members/);
     await cli('members', 'add', 'bank-b', '--deliver');
     expect(await print('members', 'check')).toBe('1 of 1 destination passed the check.\n');
-    expect(await print('deliver', '--member', 'bank-b')).toBe('1 of 1 member is up to date: 1 file delivered.\n');
+    expect(await print('deliver', '--member', 'bank-b')).toBe(
+      '1 of 1 member has received all backups: 1 file delivered.\n',
+    );
     await cli('members', 'suspend', 'bank-b');
     expect(await print('deliver', '--member', 'bank-b')).toMatch(/^FAILED: 0 of 1 member .*\nbank-b is suspended/);
   });
