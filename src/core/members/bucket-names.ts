@@ -38,7 +38,7 @@ function validateBucketName({ bucket, account, region }: SubmittedBucket): Membe
   if (nameParts?.['account'] === account && nameParts['region'] === region) return undefined;
   return {
     name: 'NAME_LIES',
-    message: `${bucket} is not the name of a bucket of account ${account} in ${region}`,
+    message: `the name ${bucket} does not belong to a bucket of account ${account} in ${region}`,
     remedy: 'Register the account and the Region that are in the name of the bucket.',
   };
 }

@@ -21,7 +21,13 @@ export const Jobs = () => (
             <Sentence key={text} text={text} />
           ))}
           {outcome === null && isCancellable === true && isAllowed('cancel') && (
-            <Button label="Cancel" subject={title} onClick={() => startAction({ kind: 'cancel', job: id }, 'Cancel')} />
+            <div class="buttons">
+              <Button
+                label="Cancel"
+                subject={title}
+                onClick={() => startAction({ kind: 'cancel', job: id }, 'Cancel')}
+              />
+            </div>
           )}
         </div>
         {outcome !== null && (

@@ -3,13 +3,17 @@ import { tmpdir } from 'node:os';
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
 import type { MemberAction } from '#core/members/members.ts';
 import { Instant } from '#core/names.ts';
+import { openMemberConsole } from '#features/console/member-console.ts';
+import { startFaultyS3 } from '#test/fakes/aws/faulty-s3.ts';
 import { MemberStore } from '#test/fakes/member-store.ts';
 import { runCli } from '#test/support/cli/cli.ts';
+import { createTestContext } from '#test/support/context.ts';
 import { type Loopback, serve } from '#test/support/loopback.ts';
 import { createApiFixture, getOperatorRegistry, PASSED_CHECK } from '#test/support/members/api-fixture.ts';
 import { serveMemberApi } from '#test/support/members/api-server.ts';
 import { deliverOrThrow } from '#test/support/members/deliver-or-throw.ts';
 import { sharedToySigner, ToyHistory } from '#test/support/members/toy-deliveries.ts';
+import { toFingerprint } from '#vault/logs/trust.ts';
 import { readMembers, updateMember } from '#vault/members/members.ts';
 
 const credentials = { accessKeyId: 'of-bank-a', secretAccessKey: randomUUID(), sessionToken: randomUUID() };
@@ -22,6 +26,7 @@ const SETTINGS = {
   AWS_SESSION_TOKEN: credentials.sessionToken,
   AWS_REGION: 'eu-central-1',
   AWS_EC2_METADATA_DISABLED: 'true',
+  AWS_ENDPOINT_URL_S3: '',
 };
 
 let api: ReturnType<typeof createApiFixture>;
@@ -167,4 +172,40 @@ test('`member status` retries after HTTP 429, but fails on a redirect or an HTML
   const exits = [];
   for (let n = 0; n < 3; n += 1) exits.push((await member('status', '--api', other.origin)).exit);
   expect(exits).toEqual([0, 2, 4]);
+});
+
+test('a member’s console does not confirm a copy that has failed its verification, also after registering again', async () => {
+  const store = new MemberStore('bank-a');
+  await run(['register', ...BUCKET], () => act(PASSED_CHECK));
+  await new ToyHistory(api.vault).seal(Buffer.from('first'));
+  await member('resume');
+  const ports = { ...getOperatorRegistry(api), signer: sharedToySigner, signal: AbortSignal.any([]) };
+  const members = (await readMembers(api.vault)).members.map(({ value }) => value);
+  await deliverOrThrow({ ...ports, openDestination: () => store }, members);
+
+  const s3 = await startFaultyS3();
+  await using _ = { [Symbol.asyncDispose]: () => s3.stop() };
+  process.env['AWS_ENDPOINT_URL_S3'] = s3.endpoint;
+  for (const [key, bytes] of [...store.objects].filter(([name]) => !name.startsWith('chain/')))
+    s3.memory.objects.set(`ledgerhold/acme/bank-a/${key}`, {
+      body: Buffer.from(bytes),
+      metadata: {},
+      modified: api.ports.clock.now(),
+    });
+
+  const ctx = createTestContext({ cwd: tmpdir(), clock: api.ports.clock });
+  const address = { api: `${server.origin}/v1/`, member: 'bank-a' };
+  const publicKey = [toFingerprint(await sharedToySigner.publicKeyPem())];
+  const service = await openMemberConsole(ctx, { ...address, publicKey, allowActions: true });
+  const readAfter = async (action: object) => {
+    service.startAction(action);
+    await service.waitUntilIdle();
+    return (await service.readView('copy', {})).data;
+  };
+
+  expect(await readAfter({ kind: 'resume-copy' })).toMatchObject({ standing: { copy: 'complete' } });
+  const failed = { standing: { copy: 'unconfirmed' }, verification: { status: 'violated' } };
+  expect(await readAfter({ kind: 'verify-copy' })).toMatchObject(failed);
+  const destination = { bucket: 'bank-a-ledgers', region: 'eu-west-1' };
+  expect(await readAfter({ kind: 'register-copy', destination })).toMatchObject(failed);
 });
