@@ -111,4 +111,6 @@ export function assertValidBucketSettings(target: MemberBucket): void {
 export interface PutRequest {
   readonly item: Deliverable;
   readonly signal: AbortSignal;
+  /** No receipt lists the object, so an abort need not wait for S3's answer. */
+  readonly isCanary?: true;
 }

@@ -140,9 +140,11 @@ async function probeForLostCanaries(target: MemberBucket, { wasSound, signal }: 
 
 /** Rejects with the same errors as `Destination.put`. */
 export function writeCanary(target: MemberBucket, item: Canary, signal = AbortSignal.any([])): Promise<Stored> {
-  return uploadIfAbsent(target, { item, signal }, () => toByteStream(item.bytes)).catch((error: unknown) => {
-    throw translateMemberS3Error(target, error);
-  });
+  return uploadIfAbsent(target, { item, signal, isCanary: true }, () => toByteStream(item.bytes)).catch(
+    (error: unknown) => {
+      throw translateMemberS3Error(target, error);
+    },
+  );
 }
 
 /** Starting a multipart upload requires write permission but creates no object. */

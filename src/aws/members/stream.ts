@@ -45,7 +45,7 @@ export async function uploadIfAbsent(target: MemberBucket, request: PutRequest, 
  */
 async function uploadInOneRequest(
   target: MemberBucket,
-  { item, signal }: PutRequest,
+  { item, signal, isCanary }: PutRequest,
   body: Body,
   attempt: number,
 ): Promise<Stored> {
@@ -61,7 +61,7 @@ async function uploadInOneRequest(
     }
   }
   // Once the last byte is sent, an abort is ignored: only S3's response shows whether the object was written.
-  const abortUnlessBodySent = () => bodySent || uploadAbortController.abort(signal.reason);
+  const abortUnlessBodySent = () => (bodySent && isCanary !== true) || uploadAbortController.abort(signal.reason);
   signal.addEventListener('abort', abortUnlessBodySent, { once: true });
   const stream = Readable.from(streamVerifiedBody());
   // Only prevents an unhandled `error` event: body errors reach the caller by aborting the upload request.

@@ -76,7 +76,7 @@ async function listSizes({ destination, signal, onFile }: Inspection, files: Del
     }
     return sizes;
   });
-  return listing.value;
+  return listing.failure === undefined ? listing.value : undefined;
 }
 
 async function requestEachSize({ destination, signal, onFile }: Inspection, files: DeliveredFiles): Promise<Sizes> {

@@ -257,9 +257,8 @@ if (binary === undefined) {
       await client.send(new PutObjectCommand({ ...at, Body: Buffer.from(bytes ?? []).fill(0, 0, 1) }));
       expect((await week()).flatMap(({ fault }) => fault?.name ?? [])).toEqual(['TAMPERED']);
       await client.send(new DeleteObjectCommand(at));
-      await runDestinationCheck(ports, (await readMember(vault, 'readable'))?.value ?? target);
-      await updateMember(registry, 'readable', { what: 'resume' });
-      expect((await week()).flatMap(({ fault }) => fault?.name ?? [])).toEqual(['MISSING_AT_MEMBER']);
+      const { check } = await runDestinationCheck(ports, (await readMember(vault, 'readable'))?.value ?? target);
+      expect(check?.faults.map(({ name }) => name)).toEqual(['MISSING_AT_MEMBER']);
     });
 
     // That the policy keeps us from overwriting is not shown here: no server that can be had knows `s3:if-none-match`,

@@ -197,7 +197,7 @@ test.each(listSeeds(1).flatMap((seed) => [[seed, 'without'] as const, [seed, 'wi
       file: fc.nat(),
       look: fc.constantFrom(...LOOKS),
     });
-    const rounds = await fc.sample(round, { seed, numRuns: ROUNDS, unbiased: true });
+    const rounds = await fc.sample(round, { seed, numRuns: ROUNDS });
     for (const [n, { step, fault, file, look }] of rounds.entries()) {
       await run(`${fault} a file`, () => files[fault](file));
       await take(look);

@@ -155,8 +155,9 @@ describe('members of a network on one machine', () => {
     await cli('deliver');
     const [name = ''] = (await readdir(join(shareOf('bank-a'), 'chain/consortium'))).filter((each) => /rlp/.test(each));
     const file = join(shareOf('bank-a'), 'chain/consortium', name);
+    const changed = (await readFile(file)).reverse();
     await rm(file);
-    await writeFile(file, 'other bytes');
+    await writeFile(file, changed);
     const exits: number[] = [];
     for (let day = 1; day <= 7; day++) {
       now = new Date(Date.UTC(2026, 10, day, 12));
@@ -168,7 +169,7 @@ describe('members of a network on one machine', () => {
       { member: 'bank-a', state: 'suspended', fault: { name: 'TAMPERED' }, readBack: { whole: false } },
       { member: 'bank-b', state: 'active', fault: null, readBack: { whole: true, fault: null } },
     ]);
-    expect(await readFile(file, 'utf8')).toBe('other bytes');
+    expect(await readFile(file)).toEqual(changed);
   });
 
   test('status shows each consortium member’s state, lag, fault, remedy and next retry', async () => {
