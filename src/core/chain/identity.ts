@@ -1,6 +1,7 @@
 import * as z from 'zod';
 import { Instant, NetworkName, NodeName, Seq, Sha256 } from '../names.ts';
 import { MAX_VAULT_DOCUMENT_BYTES } from '../parsing/input-limits.ts';
+import { StoredAccess } from '../storage/file-access.ts';
 
 /** A node's public key, as in its enode URL. */
 export const NodeId = z.string().regex(/^[0-9a-f]{128}$/, { error: 'write the 128 digits between enode:// and @' });
@@ -37,6 +38,15 @@ export const StoredNodeFile = z.strictObject({
   mac: z.string(),
 });
 export type StoredNodeFile = z.infer<typeof StoredNodeFile>;
+
+/** The owners and modes of a stored file or folder, or of the data directory. 0.13.0 would refuse them in its record. */
+export const NodeFileModes = z.strictObject({
+  format: z.literal('ledgerhold/chain-node-file-modes/1'),
+  ...recordFields,
+  ...StoredNodeFile.pick({ owner: true, path: true }).shape,
+  access: StoredAccess,
+});
+export type NodeFileModes = z.infer<typeof NodeFileModes>;
 
 /** The keys that open a chain's stored files with this `mac`. In their own records, 0.12.0 would refuse a further field. */
 export const NodeFileAccess = z.strictObject({

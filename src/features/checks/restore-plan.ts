@@ -12,6 +12,7 @@ import { withSharedManifestListings } from '#vault/access/shared-listings.ts';
 import { KEYS_CHECK } from '#vault/checks/keys.ts';
 import { findNewestSetSeq } from '#vault/logs/manifests.ts';
 import type { RestorePlanRequest } from '../restore/contracts/request.ts';
+import { resolveFormerNames } from '../restore/plan/former-names.ts';
 import { RestorePlanJson } from '../restore/plan/json.ts';
 import { chooseSavedRoute } from '../restore/plan/log-route.ts';
 import type { RestorePlanResult } from '../restore/plan/plan.ts';
@@ -46,9 +47,10 @@ const DEADLINE_SECONDS = 10;
 
 /** Plans a restore after the checks. Their warnings come first, because the plan may be refused. */
 export async function planAssessedRestore(
-  base: VaultContext,
-  request: RestorePlanRequest,
+  given: VaultContext,
+  requested: RestorePlanRequest,
 ): Promise<AssessedRestorePlan> {
+  const [base, request] = await resolveFormerNames(given, requested);
   const shareListings = memoize(withSharedManifestListings);
   const ctx = { ...base, openVault: async () => shareListings(await base.openVault()) };
 

@@ -13,7 +13,6 @@ import { defineError, getErrorCode } from '#core/errors.ts';
 import { MAX_CONFIG_BYTES } from '#core/parsing/input-limits.ts';
 import type { ConvertFileTime, Encryption, Signer } from '#core/ports.ts';
 import type { ConfigState } from '#core/retention/config-change.ts';
-import { formatSuggestion } from '#core/text/nearest.ts';
 import type { Vault } from '#core/vault.ts';
 import { noEncryption } from '#io/crypto/no-encryption.ts';
 import type { TokenCache } from '#io/http/token-cache.ts';
@@ -135,7 +134,9 @@ export function requireNamedOrOnlyNode({ nodes }: Config, name: string | undefin
   if (name === undefined && first !== undefined && second === undefined) return first;
   const node = all.find((each) => each.name === name);
   if (node !== undefined) return node;
-  if (name !== undefined) throw new UnknownNode(`the config has no node ${name}`, formatSuggestion(name, names));
+  // The most similar name is no advice: that of a renamed or retired node differs by a digit from another live node's.
+  if (name !== undefined)
+    throw new UnknownNode(`the config has no node ${name}`, `Check the name. The config has ${names.join(', ')}.`);
   throw new UnknownNode(`the config has ${nodes.length} nodes`, `Name one with --node: ${names.join(', ')}.`);
 }
 

@@ -1,4 +1,5 @@
 import { omitSecretVariables } from '#config/secrets.ts';
+import type { CurrentNames } from '#config/sets/former-names.ts';
 import type { Clock, ConvertFileTime, Decryption } from '#core/ports.ts';
 import type { Vault } from '#core/vault.ts';
 import type { LoadedConfig } from './config.ts';
@@ -64,9 +65,15 @@ export interface BaseContext {
   readonly databaseAccess?: DatabaseAccess;
   /** In a recovery from a copy: stands in for the first vault, whose missing objects it reads from that copy. */
   readonly filledView?: Vault | undefined;
+  /** In the recovery of renamed nodes, whose config has the names of their backups. */
+  readonly currentNames?: CurrentNames | undefined;
   /** While results are recorded: makes the first or the second vault report the files that are checked. */
   readonly watchVault?: (vault: Vault) => Vault;
 }
+
+/** The name under which a node is backed up and deployed now. */
+export const getCurrentName = <Name extends string>(ctx: Pick<BaseContext, 'currentNames'>, name: Name): Name =>
+  (ctx.currentNames?.get(name) ?? name) as Name;
 
 /** For use cases that also work with only a vault and its public keys. */
 export interface VaultContext extends BaseContext {

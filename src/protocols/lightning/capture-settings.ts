@@ -6,6 +6,7 @@ import { toInstant } from '#core/names.ts';
 import { tryParseJson } from '#core/parsing/json.ts';
 import { buildCopyNotes, keepIfMissing, type LedgerCopy, parseCopyNotes } from '#core/sets/ledger-copies.ts';
 import type { Captured } from '#core/sets/receipts.ts';
+import { readAccess } from '#io/system/file-access.ts';
 import type { LocalFetchPorts } from '../contracts/fetched.ts';
 import { readNodeFiles } from '../shared/node-files.ts';
 import { readChannelBackups } from './channel-backups.ts';
@@ -60,6 +61,7 @@ export async function captureSettings(
     // oxlint-disable-next-line ledgerhold/no-dropped-failure -- most nodes have no such folder, and a restore looks in the usual place
     spools: await realpath(join(folder, 'ledgerhold-spool')).catch(() => undefined),
     files,
+    access: readAccess(folder, ['hsm_secret', ...Object.keys(read.files)]),
     args: toCommandLine(options),
     firstBlock:
       tip === undefined ? undefined : await readOrNote('the node’s first block', () => readFirstBlock(rpc, tip)),

@@ -1,6 +1,7 @@
 import * as z from 'zod';
 import { tryParseJson } from '#core/parsing/json.ts';
 import type { Reading } from '#core/sets/positions.ts';
+import { StoredAccess } from '#core/storage/file-access.ts';
 import { NodeFiles } from '../shared/node-files.ts';
 
 /** `Artifact.content` of the stored settings. */
@@ -14,6 +15,8 @@ export const StoredSettings = z.object({
   /** Where the spool's link leads. */
   spools: z.string().optional(),
   files: NodeFiles,
+  /** The owners and modes of the folder and its files. Backups of earlier releases lack it. */
+  access: StoredAccess.optional(),
   /** The command line of lightningd. */
   args: z.array(z.string()),
   /** The block of the oldest coin or channel, from which a new database must read the chain. */

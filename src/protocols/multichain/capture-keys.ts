@@ -3,6 +3,7 @@ import { readOrElse } from '#core/errors.ts';
 import { toInstant } from '#core/names.ts';
 import { buildCopyNotes } from '#core/sets/ledger-copies.ts';
 import type { Captured } from '#core/sets/receipts.ts';
+import { readAccess } from '#io/system/file-access.ts';
 import type { FetchPorts, LocalFetchPorts } from '../contracts/fetched.ts';
 import { readNodeFiles } from '../shared/node-files.ts';
 import { readSettledBlock, readTip, selectMiners } from './chain.ts';
@@ -12,7 +13,7 @@ import { readHandshakeAddresses } from './fence/other-nodes.ts';
 import { findOwnAddressUsedByOtherActiveNode, type TwinNode } from './fence/twin.ts';
 import { buildKnownPeersNote, Connection, type CopiedNode, readAllCopies, stripPort } from './health/copies.ts';
 import { createWalletRpc, ignoreRefusedCall, type WalletRpc } from './rpc.ts';
-import type { MultiChainNode } from './schema.ts';
+import { getDataFolder, type MultiChainNode } from './schema.ts';
 import { listSubscribedStreamsAndAssets } from './subscriptions.ts';
 import { callRpcForAddressGroups, exportWallet, readBalances, readUnlistedKeys } from './wallet.ts';
 import {
@@ -46,7 +47,10 @@ export async function captureKeys(
   const found = await readAllCopies(node, rpc, ports, previous);
   const copies = { ...buildCopyNotes(found, node.acceptLoss), ...buildKnownPeersNote(found) };
   const conf = folder === undefined ? undefined : await readNodeFiles(folder, CONF_FILES);
-  const bytes = Buffer.from(JSON.stringify({ ...document, seeds: await listSeeds(rpc, document), files: conf?.files }));
+  const dataFolder = getDataFolder(node);
+  const access = dataFolder === undefined ? undefined : readAccess(dataFolder, Object.keys(conf?.files ?? {}));
+  const seeds = await listSeeds(rpc, document);
+  const bytes = Buffer.from(JSON.stringify({ ...document, seeds, files: conf?.files, access }));
   try {
     const artifact = await ports.store(bytes, { name: '.json', content: KEYS_CONTENT });
     return {

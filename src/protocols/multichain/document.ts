@@ -1,6 +1,7 @@
 import * as z from 'zod';
 import { tryParseJson } from '#core/parsing/json.ts';
 import type { Counter, Reading } from '#core/sets/positions.ts';
+import { StoredAccess } from '#core/storage/file-access.ts';
 import { sha256 } from '#io/crypto/digest.ts';
 import { NodeFiles } from '../shared/node-files.ts';
 import { readUnlessDamaged } from '../shared/readings.ts';
@@ -67,6 +68,8 @@ export const KeysDocument = z.object({
   /** Where a new node may find the chain, as HOST:PORT. Backups of earlier releases lack this and `files`. */
   seeds: z.array(z.string()).optional(),
   files: NodeFiles.optional(),
+  /** The owners and modes of the data folder and of `files`. Backups of earlier releases lack it. */
+  access: StoredAccess.optional(),
 });
 export type KeysDocument = z.infer<typeof KeysDocument>;
 

@@ -1,7 +1,7 @@
 import type * as z from 'zod';
 import { toCanonicalBytes } from '#core/canonical.ts';
 import type { ChainAgreement } from '#core/chain/chain.ts';
-import { chooseNodeId, formatNodeId, NodeIds, StoredNodeFile } from '#core/chain/identity.ts';
+import { chooseNodeId, formatNodeId, NodeFileModes, NodeIds, StoredNodeFile } from '#core/chain/identity.ts';
 import { LedgerholdError } from '#core/errors.ts';
 import { type Sha256, toInstant } from '#core/names.ts';
 import type { Vault } from '#core/vault.ts';
@@ -15,7 +15,7 @@ import { putSigned } from '../logs/documents.ts';
 import { readIfTrusted, resolveTrustedKeys, type SigningPorts } from '../logs/trust.ts';
 import type { SealEvidencePorts } from './seal-evidence.ts';
 
-type IdentityRecord = NodeIds | StoredNodeFile;
+type IdentityRecord = NodeIds | StoredNodeFile | NodeFileModes;
 
 /** These folders are outside of `chain/`, and only that is delivered to members. */
 interface RecordKind<T> {
@@ -27,6 +27,11 @@ export const NODE_IDS: RecordKind<NodeIds> = { folder: getLedgerRecordKey('ether
 export const NODE_FILES: RecordKind<StoredNodeFile> = {
   folder: getLedgerRecordKey('ethereum', 'node-files/'),
   schema: StoredNodeFile,
+};
+
+export const NODE_FILE_MODES: RecordKind<NodeFileModes> = {
+  folder: getLedgerRecordKey('ethereum', 'node-file-modes/'),
+  schema: NodeFileModes,
 };
 
 /** With the digest, so that two vaults never have different records under one name. */

@@ -8,7 +8,13 @@ import { HOLD_STATEMENTS_PREFIX, HoldStatement } from '#core/sets/hold.ts';
 import { Artifact } from '#core/sets/receipts.ts';
 import { createNote, createViolation, type Finding, getWorstFindingStatus } from '#core/verify/proof.ts';
 import { mapConcurrent } from '#io/async/map-concurrent.ts';
-import { getIdentityRecordName, listMissingVersions, NODE_FILES, NODE_IDS } from '../chain/identity.ts';
+import {
+  getIdentityRecordName,
+  listMissingVersions,
+  NODE_FILE_MODES,
+  NODE_FILES,
+  NODE_IDS,
+} from '../chain/identity.ts';
 import { getNodeFileAccessName, NODE_FILE_ACCESS_PREFIX } from '../chain/node-file-access.ts';
 import { type BytesOptions, listObjectSizes, resumeFileCheck, verifySize } from '../files/verify-files.ts';
 import { getFolder, ledgersPrefix } from '../layout/layout.ts';
@@ -44,7 +50,7 @@ const KINDS: Readonly<Record<string, Kind>> = {
     },
   },
   ...Object.fromEntries(
-    [NODE_IDS, NODE_FILES].map(({ folder, schema }): [string, Kind] => [
+    [NODE_IDS, NODE_FILES, NODE_FILE_MODES].map(({ folder, schema }): [string, Kind] => [
       folder,
       { schema, getName: (record, digest) => getIdentityRecordName(schema.parse(record), digest) },
     ]),

@@ -41,6 +41,7 @@ const at = new Date(AT);
 const RELEASED: readonly Row[] = [
   pin('choice', '{"use":[]}', run.REQUESTED_CHOICE, '{"use":[]}'),
   pin('undoes', 'ab12', run.UNDONE_PLAN, 'ab12'),
+  pin('renamed bank', 'bank-1', run.CURRENT_NAME, 'bank-1', 'bank'),
   pin('tolerance', '60', run.TOLERANCE_SECONDS, 60),
   pin('set aside: db has PAR::new', 'yes', run.SET_ASIDE_ALLOWED, true, 'db has PAR::new'),
   pin('readable by 0a1b', 'one,two', run.READABLE_DATABASES, ['one', 'two'], '0a1b'),

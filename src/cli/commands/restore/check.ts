@@ -2,6 +2,7 @@ import type { Command } from 'commander';
 import { Sha256 } from '#core/names.ts';
 import { ChainCheckJson } from '#features/restore/contracts/chain.ts';
 import { isOwnPlan, loadOwnRestore } from '#features/restore/ledgers/own-restore.ts';
+import { resolveNamesOfPlan } from '#features/restore/plan/former-names.ts';
 import { RestoreCheckJson, toRestoreCheckJson } from '#features/restore/run/check-json.ts';
 import { checkRecoverySteps } from '#features/restore/run/check-steps.ts';
 import { fetchLastPlan } from '#features/restore/run/plans.ts';
@@ -83,7 +84,7 @@ async function runRestoreCheck(
     digest === undefined ? named : await fetchLastPlan(await loadRestoreContext(cli, access), digest, undefined);
   const plan = await readPlanFile(createBaseContext(cli), file);
   if (isOwnPlan(plan)) {
-    const ctx = await loadRestoreVaultContext(cli, { vault: plan.vault });
+    const ctx = await resolveNamesOfPlan(await loadRestoreVaultContext(cli, { vault: plan.vault }), plan);
     const result = await (await loadOwnRestore(ctx)).check(ctx, { plan, rpc, wait });
     const steps = rpc === undefined ? await checkRecoverySteps(ctx, file) : [];
     const text = [...formatChainCheck(result, plan, cli.renderAdvice), ...formatCheckedSteps(steps, cli.renderAdvice)];
@@ -91,7 +92,7 @@ async function runRestoreCheck(
   }
   if (rpc !== undefined)
     throw new UsageError(`--rpc is for a chain, but ${file} is not a chain’s plan`, 'Leave it out.');
-  const ctx = await loadRestoreContext(cli, access);
+  const ctx = await resolveNamesOfPlan(await loadRestoreContext(cli, access), plan);
   // These ledgers have no positions to compare, so their steps give the verdict.
   const ledger = 'protocol' in plan ? await loadHooks(ctx.ledgers, 'restore', plan.protocol) : undefined;
   const own = ledger?.buildRecovery ? await checkRecoverySteps(ctx, file) : [];

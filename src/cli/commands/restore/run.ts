@@ -4,6 +4,7 @@ import { ACCEPTABLE_HAZARDS } from '#core/restore/objections.ts';
 import { isUndoRun } from '#core/restore/run-record.ts';
 import type { RestorePlanRequest } from '#features/restore/contracts/request.ts';
 import { AbandonedJson, RecoveryRunJson, toRecoveryRunJson } from '#features/restore/run/json.ts';
+import { resolveNamesOfRun } from '#features/restore/run/names.ts';
 import { askForNewPage } from '#features/restore/run/new-machine.ts';
 import { abandonRecovery, type RunResult, runRecovery } from '#features/restore/run/run.ts';
 import { chooseRecoveryVault } from '#features/restore/run/vaults.ts';
@@ -73,12 +74,12 @@ export async function runRestore(
   [planFile]: readonly string[] = [],
 ): Promise<CommandResult> {
   const toleranceSeconds = parseTolerance(flags.tolerance);
-  const choice = toPlanRequest(flags);
+  const requested = toPlanRequest(flags);
 
   const given = await loadContext(cli, flags.dryRun === true ? { ...flags, record: false } : flags);
   const changesNothing = flags.dryRun === true || flags.abandon === true;
-  const vault = await chooseRecoveryVault(given, { ...choice, planFile, changesNothing });
-  const { ctx } = vault;
+  const vault = await chooseRecoveryVault(given, { ...requested, planFile, changesNothing });
+  const [ctx, choice] = await resolveNamesOfRun(vault.ctx, { planFile, choice: requested, undo: flags.undo });
 
   const call: RunCall = { cli, ctx, flags, planFile, choice, toleranceSeconds };
   if (flags.abandon === true) return abandon(call);
@@ -86,7 +87,7 @@ export async function runRestore(
 
   const request = buildRunRequest(call, vault);
   const ended = await vault.run(() => runRecovery(ctx, request));
-  const result = await askForScheduler(given, await askForNewPage(ctx, ended));
+  const result = await askForScheduler(given, await askForNewPage(vault.ctx, ended));
   return result.status === 'CHECKED' ? reportDryRun(call, result) : reportRun(cli, result);
 }
 
@@ -116,6 +117,8 @@ async function handOverToWorkflow(call: RunCall): Promise<CommandResult> {
   const { to, only, out, full, apart, timeline, withRepairs, tolerance, datadir, timeout, vault } = flags;
   const unsupported = { to, only, out, full, apart, timeline, withRepairs, tolerance, datadir, timeout, vault };
   refuseOptions(unsupported, 'cannot be used with --workflow');
+  if (ctx.currentNames !== undefined)
+    throw new UsageError('the workflow has no access to the backups of a former name', 'Leave out --workflow.');
   if (planFile !== undefined) throw new UsageError('the workflow makes its own plan', `Leave out ${planFile}.`);
 
   const { node, lost, set, at, use, newNames, accept, done, skip, takeOver, undo, dryRun } = flags;

@@ -9,6 +9,9 @@ export const REQUESTED_CHOICE = defineNote('choice', TEXT);
 /** In the record of an undo: the digest of the plan that it takes back. */
 export const UNDONE_PLAN = defineNote('undoes', TEXT);
 
+/** By the name of a renamed node's backups: its name in the config. */
+export const CURRENT_NAME = defineNoteFamily('renamed ', TEXT);
+
 /** The synchronizer's ledger-time tolerance, if the request gave one. */
 export const TOLERANCE_SECONDS = defineNote('tolerance', NUMBER);
 

@@ -2,7 +2,7 @@ import { basename, join } from 'node:path';
 import { Readable } from 'node:stream';
 import { json } from 'node:stream/consumers';
 import type { Config } from '#config/schema.ts';
-import { FileContents, type StoredNodeFile } from '#core/chain/identity.ts';
+import { FileContents, type NodeFileModes, type StoredNodeFile } from '#core/chain/identity.ts';
 import { isKeySecretRecord } from '#core/chain/key-secrets.ts';
 import type { ByteFilter } from '#core/ports.ts';
 import type { Vault } from '#core/vault.ts';
@@ -11,6 +11,7 @@ import { isWithin } from '#protocols/ethereum/restore/mounts.ts';
 import { type EthereumNode, getOwnNodeName, listOwnFiles } from '#protocols/schema/chain-node.ts';
 import {
   describeNewerDamage,
+  NODE_FILE_MODES,
   NODE_FILES,
   NODE_IDS,
   readIdentityLog,
@@ -74,6 +75,16 @@ export async function readOwnNode(
   }
 
   return { name, id, stored: new Map(entries), doubts, secrets: records.filter(isKeySecretRecord) };
+}
+
+/** The owners and modes of the own node's files and data directory, newest first. */
+export async function readNodeFileModes(
+  vault: Vault,
+  chain: EthereumNode,
+  publicKeys: readonly string[],
+): Promise<NodeFileModes[]> {
+  const records = await readIdentityRecords(vault, NODE_FILE_MODES, chain.name, publicKeys);
+  return records.filter(({ owner }) => owner === getOwnNodeName(chain)).reverse();
 }
 
 export const decryptNodeFile = async ({ data }: StoredNodeFile, decrypt: ByteFilter): Promise<FileContents> =>

@@ -4,6 +4,7 @@ import { readdir, readFile, stat } from 'node:fs/promises';
 import { hostname } from 'node:os';
 import { dirname, join } from 'node:path';
 import { Readable } from 'node:stream';
+import { isDeepStrictEqual } from 'node:util';
 import { type FileContents, formatNodeId, MAX_NODE_FILE_BYTES, type StoredNodeFile } from '#core/chain/identity.ts';
 import { defineError, dropFailure, LedgerholdError, readOrElse } from '#core/errors.ts';
 import type { ByteFilter } from '#core/ports.ts';
@@ -11,10 +12,11 @@ import { decodeText } from '#core/text/decode-text.ts';
 import { formatBytes } from '#core/text/format-bytes.ts';
 import { sha256 } from '#io/crypto/digest.ts';
 import { readAllBytes } from '#io/streams/chunks.ts';
+import { readAccess } from '#io/system/file-access.ts';
 import { FileTooLarge, FileUnreadable, getFileErrorCodeOrFallback, ignoreMissingFile } from '#io/system/file-errors.ts';
 import { deriveNodeId } from '#protocols/ethereum/nodes/node-id.ts';
-import { type EthereumNode, listOwnFiles } from '#protocols/schema/chain-node.ts';
-import { appendIdentityRecord, NODE_FILES } from '#vault/chain/identity.ts';
+import { type EthereumNode, getOwnNodeName, listOwnFiles } from '#protocols/schema/chain-node.ts';
+import { appendIdentityRecord, NODE_FILE_MODES, NODE_FILES } from '#vault/chain/identity.ts';
 import { recordNodeFileAccess } from '#vault/chain/node-file-access.ts';
 import { type NodeFileProblem, openNodeFileProblems, openNodeMachine } from '#vault/chain/node-file-problems.ts';
 import { resolveTrustedKeys, type SigningPorts } from '#vault/logs/trust.ts';
@@ -22,7 +24,7 @@ import { type LoadedConfig, openEncryption, openSigner } from '../../shared/conf
 import { readConfigPublicKeys } from '../../shared/signing-keys.ts';
 import { findConfigStateFolders } from '../../shared/state.ts';
 import { readMacKey } from '../store-config.ts';
-import { formatOtherKeyRemedy, listBackedUpPaths, type OwnNode, readOwnNode } from './own-node.ts';
+import { formatOtherKeyRemedy, listBackedUpPaths, type OwnNode, readNodeFileModes, readOwnNode } from './own-node.ts';
 
 export const NodeFileUnusable = defineError('NodeFileUnusable', 'usage');
 
@@ -76,13 +78,14 @@ async function storeEach(
   ports: Ports,
 ): Promise<NodeFileProblem[]> {
   const problems: NodeFileProblem[] = [];
+  const namesByPath = new Map<string, string[]>();
   let own: OwnNode | undefined;
   for (const path of paths) {
     const isNamed = listOwnFiles(chain).includes(path);
     try {
       if (!isNamed && !(await isPresent(ctx.path(path)))) continue;
       own ??= await readOwnNode(ports.vault, chain, await readConfigPublicKeys(ctx));
-      await storeIfChanged(ctx, chain, own, path, ports);
+      namesByPath.set(path, Object.keys(await storeIfChanged(ctx, chain, own, path, ports)));
     } catch (error) {
       if (!(error instanceof LedgerholdError)) throw error;
 
@@ -98,7 +101,39 @@ async function storeEach(
       if (!isNamed && error instanceof FileUnreadable) break;
     }
   }
+
+  await readOrElse(
+    () => storeModesIfChanged(ctx, chain, namesByPath, ports),
+    ({ message, remedy }) =>
+      ports.warn(`the owners and modes of the node’s files were not stored: ${message}. ${remedy}`),
+  );
   return problems;
+}
+
+/** `namesByPath`: the files in each path that is backed up. Without any, this may not be the node's machine. */
+async function storeModesIfChanged(
+  ctx: LoadedConfig,
+  chain: EthereumNode,
+  namesByPath: ReadonlyMap<string, readonly string[]>,
+  ports: Ports,
+): Promise<void> {
+  if (namesByPath.size === 0) return;
+
+  const stored = await readNodeFileModes(ports.vault, chain, await readConfigPublicKeys(ctx));
+  const datadir = chain.restore?.datadir;
+  for (const path of new Set([...namesByPath.keys(), ...(datadir === undefined ? [] : [datadir])])) {
+    const access = readAccess(ctx.path(path), namesByPath.get(path) ?? []);
+    if (!('.' in access) || isDeepStrictEqual(access, stored.find((each) => each.path === path)?.access)) continue;
+
+    await appendIdentityRecord({ ...ports, signer: await openSigner(ctx) }, NODE_FILE_MODES, {
+      format: 'ledgerhold/chain-node-file-modes/1',
+      network: ctx.config.network,
+      node: chain.name,
+      owner: getOwnNodeName(chain),
+      path,
+      access,
+    });
+  }
 }
 
 /** Rejects with `FileUnreadable` if this user may not open its folder. */
@@ -110,13 +145,14 @@ async function isPresent(path: string): Promise<boolean> {
   }
 }
 
+/** Resolves to the contents. */
 async function storeIfChanged(
   ctx: LoadedConfig,
   chain: EthereumNode,
   own: OwnNode,
   path: string,
   ports: Ports,
-): Promise<void> {
+): Promise<FileContents> {
   const { network } = ctx.config;
   const isKey = path === chain.restore?.keyFile;
   const { contents, isOwnedByRoot } = await readContents(ctx.path(path), isKey).catch((cause: unknown) => {
@@ -133,7 +169,10 @@ async function storeIfChanged(
   const { mac, secret } = await deriveFromContents(ctx, path, contents);
   const stored = own.stored.get(path);
   const isNewest = own.doubts?.has(path) !== true;
-  if (isNewest && stored?.mac === mac && stored.hasKeyOf === hasKeyOf) return recordAccess(ctx, chain, mac, ports);
+  if (isNewest && stored?.mac === mac && stored.hasKeyOf === hasKeyOf) {
+    await recordAccess(ctx, chain, mac, ports);
+    return contents;
+  }
 
   // Docker makes an empty folder in place of a mounted file or folder that is lost.
   if (isEmptyFolder(contents) && stored !== undefined && !stored.mac.startsWith(EMPTY_FOLDER_PREFIX))
@@ -161,6 +200,7 @@ async function storeIfChanged(
     mac,
   });
   await recordAccess(ctx, chain, mac, ports);
+  return contents;
 }
 
 async function recordAccess(ctx: LoadedConfig, { name }: EthereumNode, mac: string, ports: Ports): Promise<void> {

@@ -13,6 +13,7 @@ import type { ApplyResult } from '../contracts/results.ts';
 import type { ApplyRequest, Operation, RestoreTarget, SetJob } from '../contracts/target.ts';
 import { listKindsOfPlan, replaceClaims, waitForVolumeDatabases } from '../kinds/kinds.ts';
 import { isOwnPlan, loadOwnRestore } from '../ledgers/own-restore.ts';
+import { resolveNamesOfPlan } from '../plan/former-names.ts';
 import { markRestored, markUndone } from '../records/adoption.ts';
 import { assertNotRunning, findOpenRecovery } from '../records/open-recovery.ts';
 import { ApprovalMissing, assertApproved } from '../shared/approval.ts';
@@ -43,7 +44,7 @@ export async function applyRestore(base: VaultContext, request: ApplyRequest): P
 /** Like `applyRestore`, with the warning that a recovery gives before it stops the node. */
 export async function applyRestoreByItself(ctx: VaultContext, request: ApplyRequest): Promise<ApplyResult> {
   if (request.undo !== true) await warnOfExpiringCredentials(ctx, [await openPlanVault(ctx, request.plan)]);
-  return applyRestore(ctx, request);
+  return applyRestore(await resolveNamesOfPlan(ctx, request.plan), request);
 }
 
 /** Only a fork is recorded as the backup's failure: any other cause may be in the server or the config. */

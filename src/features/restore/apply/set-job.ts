@@ -5,7 +5,7 @@ import { getDatabaseNamesByComponent, type RestorePlan } from '#core/restore/pla
 import { formatStatement } from '#core/restore/takeover.ts';
 import type { PostgresSource } from '#io/postgres/connection.ts';
 import { requireNamedOrOnlyNode } from '../../shared/config.ts';
-import type { Context } from '../../shared/context.ts';
+import { type Context, getCurrentName } from '../../shared/context.ts';
 import { openDecryption } from '../../shared/decryption.ts';
 import { UsageError } from '../../shared/usage-error.ts';
 import { openPlanVault } from '../../shared/vaults.ts';
@@ -15,6 +15,7 @@ import type { ApplyOptions } from '../kinds/dump/load/restore.ts';
 import { blockBackupsForNetworkRestore } from '../records/markers.ts';
 import { prepareRestoredNode } from '../shared/archive.ts';
 import { createFenceStatement } from '../shared/fence-statement.ts';
+import { assertNoNewerSet } from '../shared/planned-set.ts';
 import { resolveSourcesWithSuperuserLogin } from '../shared/sources.ts';
 import { describeChangesSincePlan } from '../survey/changes.ts';
 import { findConflictsWithUnrestoredDatabases, NetworkWouldFork } from '../survey/other-nodes.ts';
@@ -30,6 +31,9 @@ export async function prepareSetJob(ctx: Context, plan: RestorePlan, request: Ap
   const sources = await resolveSourcesWithSuperuserLogin(ctx, prepared);
   const decrypt = await openDecryption(ctx, request.identity);
   const vault = await openPlanVault(ctx, plan);
+  const current = getCurrentName(ctx, plan.node);
+  if (current !== plan.node && request.undo !== true) await assertNoNewerSet(plan, vault, current);
+
   const publicKeys = await ctx.readTrustedKeys();
   const guard = { ctx, vault };
   const statement = request.fenced && createFenceStatement(ctx, request.fenced);

@@ -1,3 +1,5 @@
+import type { EthereumNode } from '#config/nodes.ts';
+import type { ChainManifest } from '#core/chain/chain.ts';
 import type { FailoverPlan } from '#core/replication/failover-plan.ts';
 import type { DatabasePlan } from '#core/restore/database-plan.ts';
 import type { Notice, RunFindings } from '#core/restore/notices.ts';
@@ -61,6 +63,8 @@ export interface OwnRestore {
 /** What a ledger adds to the recovery of databases, or has in its place. */
 export interface RestoreLedger {
   readonly own?: OwnRestore;
+  /** Whether a chain of the config is the one of which `backup` was taken under another name. */
+  readonly isSameChain?: (ctx: Context, node: EthereumNode, backup: ChainManifest) => Promise<boolean>;
   /** The whole list, for a node that is not recovered as databases. */
   readonly buildRecovery?: (source: StepSource, plan: RestorePlan, file: string) => Promise<Recovery>;
   /** Undefined if this node needs nothing but its data. */

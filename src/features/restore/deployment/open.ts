@@ -6,7 +6,7 @@ import type { Workloads } from '#core/restore/workloads.ts';
 import { getProtocol } from '#protocols/registry.ts';
 import type { DeploymentConfig } from '#protocols/schema/node-schema.ts';
 import type { LoadedConfig } from '../../shared/config.ts';
-import type { Context } from '../../shared/context.ts';
+import { type Context, getCurrentName } from '../../shared/context.ts';
 import { openCommands } from './commands.ts';
 import { openCompose, readCalledScript } from './compose.ts';
 import { type Asker, DeploymentUnreadable, type LiveDeployment, type Obstacle, toLocalObstacle } from './deployment.ts';
@@ -17,11 +17,15 @@ import { openSystemd } from './systemd.ts';
 
 /** A node's `deployment` with absolute folders. Empty if it has none. */
 export function resolveDeployment(
-  { path, config }: LoadedConfig,
+  ctx: LoadedConfig & Pick<Context, 'currentNames'>,
   deployment: DeploymentConfig | undefined,
 ): Deployment {
+  const { path, config } = ctx;
   const { compose, commands, kubernetes, eks, ecs, systemd } = deployment ?? {};
-  if (eks !== undefined) return { eks: resolveEks(config, eks) };
+  if (eks !== undefined) {
+    const workloads = resolveEks(config, eks);
+    return { eks: { ...workloads, node: getCurrentName(ctx, workloads.node) } };
+  }
   if (compose !== undefined) {
     const dir = path(compose.dir);
     const scripts = { start: readCalledScript(dir, compose.start), stop: readCalledScript(dir, compose.stop) };

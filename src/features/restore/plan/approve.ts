@@ -12,6 +12,7 @@ import { openPlanVault } from '../../shared/vaults.ts';
 import { createFenceStatement } from '../shared/fence-statement.ts';
 import { readPlan } from '../shared/plan-file.ts';
 import { getSetRecoveryPoint, verifyPlannedSet } from '../shared/planned-set.ts';
+import { resolveNamesOfPlan } from './former-names.ts';
 
 export interface ApprovalRequest {
   readonly plan: RestorePlan;
@@ -32,9 +33,10 @@ export async function readPlanToApprove(ctx: BaseContext, file: string): Promise
 
 /** Verifies the plan's set, and records that the actor approves exactly this plan. Rejects like `restorePlannedDatabases`. */
 export async function approveRestore(
-  ctx: Context,
+  base: Context,
   { plan, because }: ApprovalRequest,
 ): Promise<{ readonly approval: RestoreEntry; readonly recoveryPoint: string }> {
+  const ctx = await resolveNamesOfPlan(base, plan);
   const by = formatStatement(createFenceStatement(ctx, { because }));
   const options = {
     vault: await openPlanVault(ctx, plan),

@@ -5,7 +5,7 @@ import type { RestoreEntry } from '#core/restore/restore-log.ts';
 import type { Vault } from '#core/vault.ts';
 import { appendRestoreEntry } from '#vault/records/restores.ts';
 import { openSigner } from '../../shared/config.ts';
-import type { Context } from '../../shared/context.ts';
+import { type Context, getCurrentName } from '../../shared/context.ts';
 
 export interface GuardContext {
   readonly ctx: Context;
@@ -35,23 +35,28 @@ const SHARED_ACTS: readonly RestoreEntry['act'][] = ['begun', 'ended', 'restored
 
 /**
  * A node in RDS and its archive have the same databases. So a recovery of either pauses the backups of both, and explains
- * why both have gone back. Call it first: the node's own entry decides whether a step is repeated.
+ * why both have gone back. The same holds for the current name of a renamed node, which must also know of a move.
+ * Call it first: the node's own entry decides whether a step is repeated.
  */
 export async function copyEntryBetweenNodeAndArchive(
   context: GuardContext,
-  { node, act, plan, planned, databases }: OwnEntry,
+  { node, act, plan, planned, databases, sources }: OwnEntry,
 ): Promise<void> {
-  const other = findArchive(context.ctx.config, node) ?? findArchiveSource(context.ctx.config, node);
-  if (other === undefined || !SHARED_ACTS.includes(act)) return;
+  const { ctx } = context;
+  const other = findArchive(ctx.config, node) ?? findArchiveSource(ctx.config, node);
+  const sharing = other !== undefined && SHARED_ACTS.includes(act) ? [node, other.name] : [node];
   // The backup and the replaced databases belong to the restored node's log alone.
   const restored = databases?.map((each) => ({ ...each, keptAs: null }));
-  await appendOwnEntry(context, {
-    node: other.name,
-    act,
-    plan,
-    ...(planned && { planned }),
-    ...(restored && { databases: restored }),
-  });
+
+  for (const name of sharing.map((each) => getCurrentName(ctx, each)).filter((each) => each !== node))
+    await appendOwnEntry(context, {
+      node: name,
+      act,
+      plan,
+      ...(planned && { planned }),
+      ...(restored && { databases: restored }),
+      ...(sources && { sources }),
+    });
 }
 
 /**

@@ -1,11 +1,13 @@
 import { getChainCompanionNode } from '#config/chain/payloads.ts';
 import { isChainNode } from '#config/order.ts';
+import { getFormerName } from '#config/sets/former-names.ts';
 import { ExecutionAborted } from '#core/aws/executions.ts';
 import { toCanonicalBytes } from '#core/canonical.ts';
 import { LedgerholdError } from '#core/errors.ts';
-import { NetworkName, toInstant } from '#core/names.ts';
+import { NetworkName, NodeName, toInstant } from '#core/names.ts';
 import { LOOP_CHECKPOINT } from '#core/restore/notes/loop.ts';
 import { openNotes } from '#core/restore/notes/notes.ts';
+import { CURRENT_NAME } from '#core/restore/notes/run.ts';
 import { RestoreEntry } from '#core/restore/restore-log.ts';
 import type { RunRecord } from '#core/restore/run-record.ts';
 import type { Vault } from '#core/vault.ts';
@@ -19,7 +21,7 @@ import { isSignedByTrustedKey, resolveTrustedKeys } from '#vault/logs/trust.ts';
 import { appendRestoreEntry } from '#vault/records/restores.ts';
 import { readRestoreLog } from '#vault/sets/backup-guard.ts';
 import { openSigner } from '../../shared/config.ts';
-import type { Context } from '../../shared/context.ts';
+import { type Context, getCurrentName } from '../../shared/context.ts';
 import { createStateStore, findConfigStateFolders } from '../../shared/state.ts';
 import { formatActorWithHostname } from '../shared/fence-statement.ts';
 import { RecoveryConflict, RecoveryRunning } from '../shared/run-errors.ts';
@@ -58,7 +60,14 @@ export async function listLastRuns(ctx: Context): Promise<RunEntry[]> {
     node.name,
     ...(isChainNode(node) ? [getChainCompanionNode(node)?.name ?? []].flat() : []),
   ]);
-  return (await mapConcurrent(names, (name) => readLastRun(ctx, name))).filter((entry) => entry !== undefined);
+  const runs = await mapConcurrent(names, (name) => readLastRun(ctx, getCurrentName(ctx, name)));
+  return runs.flatMap((entry) => (entry === undefined ? [] : toNamesOfConfig(ctx, entry)));
+}
+
+/** A record has the current names, but the config of a renamed node's recovery has the former ones. */
+function toNamesOfConfig({ currentNames }: Context, entry: RunEntry): RunEntry {
+  const nodes = entry.run.nodes.map((name) => NodeName.parse(getFormerName(currentNames, name)));
+  return { ...entry, run: { ...entry.run, nodes } };
 }
 
 /** The plan's files, as the run has stored them. They are only as trusted as the digest that they match. */
@@ -77,6 +86,12 @@ export async function assertRunTrusted(ctx: Context, entry: RunEntry | (RestoreE
     `${entry.by} has begun to recover ${entry.node}, with a signing key that this config does not trust`,
     `ask them whether it is ${entry.signer}, and add that to \`signing.earlier\``,
   );
+}
+
+/** Gives the record's nodes their current names, and notes the former ones for the runner that continues it. */
+function noteCurrentNames(ctx: Context, record: RunRecord): void {
+  record.nodes = [...new Set(record.nodes.map((name) => getCurrentName(ctx, name)))];
+  for (const [former, current] of ctx.currentNames ?? []) openNotes(record).set(CURRENT_NAME, former, current);
 }
 
 export interface Journal {
@@ -117,6 +132,7 @@ export function openJournal(ctx: Context, { node, plan, run }: Pick<RunEntry, 'n
   const save = async ({ files, ...change }: Partial<RunRecord> = {}) => {
     const last = await readOwnLastRun();
     Object.assign(record, change);
+    noteCurrentNames(ctx, record);
     if (invocation !== undefined) {
       openNotes(record).set(LOOP_CHECKPOINT, invocation.checkpoint);
       // A new record counts as progress, and would keep the alarms of a stalled recovery waiting.

@@ -4,7 +4,7 @@ import { openNotes } from '#core/restore/notes/notes.ts';
 import { REQUESTED_CHOICE, TOLERANCE_SECONDS, UNDONE_PLAN } from '#core/restore/notes/run.ts';
 import type { RecoveryOptions, RunRecord } from '#core/restore/run-record.ts';
 import { requireNamedOrOnlyNode } from '../../shared/config.ts';
-import type { Context } from '../../shared/context.ts';
+import { type Context, getCurrentName } from '../../shared/context.ts';
 import { UsageError } from '../../shared/usage-error.ts';
 import { assertSameNetwork } from '../apply/set-job.ts';
 import { PERMISSIONS_CHECK, type Recovery, type RunnablePlan } from '../contracts/recovery.ts';
@@ -195,10 +195,11 @@ async function buildSteps(
 }
 
 /** The node in whose log the records are. Throws unless the config has every node of the recovery. */
-function chooseRecordingNode({ config }: Context, { continues, undone }: Task, { nodes }: Recovery): NodeName {
+function chooseRecordingNode(ctx: Context, { continues, undone }: Task, { nodes }: Recovery): NodeName {
+  const { config } = ctx;
   const configured = nodes.map((name) => requireNamedOrOnlyNode(config, name).name);
   const first = configured[0] ?? requireNamedOrOnlyNode(config, undefined).name;
-  return (continues ?? undone)?.node ?? first;
+  return (continues ?? undone)?.node ?? getCurrentName(ctx, first);
 }
 
 /** `openRuns`: the unfinished runs that have one of the nodes. */

@@ -35,7 +35,7 @@ export async function verifyPlannedSet(plan: RestorePlan, options: VerifySetOpti
     const cited = set.proof.artifacts.find((each) => each.component === component)?.artifact;
     if (!isDeepStrictEqual(cited, artifact)) throw new PlanOutdated(`${component} of ${plan.set} has changed`);
   }
-  await assertNoNewerSet(plan, options);
+  await assertNoNewerSet(plan, options.vault);
   return { ...set, protocol };
 }
 
@@ -69,16 +69,16 @@ export const acceptsUnproven = ({ accepted }: RestorePlan): boolean =>
   accepted.some(({ hazard }) => hazard === 'unproven');
 
 /** Rejects if a set was sealed after the plan was made: then the node has continued to work. */
-async function assertNoNewerSet(plan: RestorePlan, { vault }: VerifySetOptions): Promise<void> {
-  for await (const seq of listManifestSeqsNewestFirst(vault, plan.node)) {
-    if (seq <= plan.seq) return;
+export async function assertNoNewerSet(plan: RestorePlan, vault: Vault, node: string = plan.node): Promise<void> {
+  for await (const seq of listManifestSeqsNewestFirst(vault, node)) {
+    if (node === plan.node && seq <= plan.seq) return;
     // Plans skip damaged and cold manifests.
-    const sealedAt = (await readManifest(vault, plan.node, seq).catch(ignoreError(NotADocument, ColdObject)))?.value
+    const sealedAt = (await readManifest(vault, node, seq).catch(ignoreError(NotADocument, ColdObject)))?.value
       .sealedAt;
     if (sealedAt === undefined) continue;
     if (Date.parse(sealedAt) <= Date.parse(plan.createdAt)) return;
     throw new PlanOutdated(
-      `backup ${formatSetId(plan.node, seq)} was taken after it, at ${sealedAt}: a newer state exists`,
+      `backup ${formatSetId(node, seq)} was taken after it, at ${sealedAt}: a newer state exists`,
       'Stop `ledgerhold serve` and every other backup of this node. Then make a new plan with `ledgerhold restore plan`.',
     );
   }

@@ -17,7 +17,7 @@ export async function prepareNodeWithCapturedNameFallback(
   ctx: LoadedConfig,
   node: AnyNode,
   vault: Vault,
-  set: StoredManifest | undefined,
+  set: Pick<StoredManifest, 'value'> | undefined,
 ): Promise<{ readonly node: PreparedNode; readonly silent?: DeploymentSilent }> {
   try {
     return { node: await prepareRestoredNode(ctx, node) };

@@ -7,7 +7,7 @@ import { PAUSE_STEP, RESUME_STEP } from '#core/restore/run-record.ts';
 import { byHand } from '#core/restore/steps.ts';
 import { computePlanDigest } from '#vault/records/restores.ts';
 import { buildBackupGuardFromRestoreLog } from '#vault/sets/backup-guard.ts';
-import { type Context, findConfiguredContext } from '../../shared/context.ts';
+import { type Context, findConfiguredContext, getCurrentName } from '../../shared/context.ts';
 import { getAsOf, openWritableVault } from '../../shared/vaults.ts';
 import type { KindSteps } from '../contracts/kind.ts';
 import type { RunnablePlan, Step, StepSource } from '../contracts/recovery.ts';
@@ -51,13 +51,13 @@ export async function buildBackupSteps(
       ...(canBackUp ? nodes.toReversed() : []).map(
         (node): Step => ({
           id: `backup-${node}`,
-          title: `Back up ${node}`,
+          title: `Back up ${getCurrentName(ctx, node)}`,
           directions: [
             byHand(`run \`${ctx.formatCommand(['backup', '--node', node])}\``, 'the next recovery starts from there'),
           ],
           action: async (run) => {
             await beforeBackup?.(run, node);
-            await run.backUp(node);
+            await run.backUp(getCurrentName(ctx, node));
           },
         }),
       ),
@@ -71,7 +71,7 @@ export async function pauseBackups(ctx: Context, plan: RunnablePlan, nodes: read
     const vault = await openWritableVault(ctx.config.vault, ctx);
     const entry = { act: 'begun', plan: computePlanDigest(plan), planned: plan.createdAt } as const;
     for (const node of nodes)
-      if ((await buildBackupGuardFromRestoreLog(vault, node)).unfinished?.plan !== entry.plan)
+      if ((await buildBackupGuardFromRestoreLog(vault, getCurrentName(ctx, node))).unfinished?.plan !== entry.plan)
         await appendSignedBackupGuardEntry({ ctx, vault }, { node, ...entry });
   });
 }
@@ -90,7 +90,7 @@ async function resumeBackups(ctx: Context, plan: RunnablePlan, nodes: readonly N
     // What a person has restored leaves no entry in the log.
     await markRestored(
       { ctx, vault },
-      node,
+      getCurrentName(ctx, node),
       restored.filter((part) => part.node === node),
     );
   }

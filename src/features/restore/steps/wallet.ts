@@ -5,7 +5,9 @@ import { Readable } from 'node:stream';
 import { getErrorMessage } from '#core/errors.ts';
 import type { RestorePlan } from '#core/restore/plan.ts';
 import { guardSteps } from '#core/restore/steps.ts';
+import type { FileAccess } from '#core/storage/file-access.ts';
 import { confinePath } from '#io/system/confine-path.ts';
+import { type AccessByPath, applyAccess, findStats } from '#io/system/file-access.ts';
 import { matchOwnerOfParent } from '#local/state/state-folder.ts';
 import { FileNotWritten } from '../../shared/system/new-file.ts';
 import type { PlannedSet, Recovery, RunCondition, RunState, StepSource } from '../contracts/recovery.ts';
@@ -110,19 +112,41 @@ export async function setAside(
   }
 }
 
-/** Under `sudo`, what `work` writes into a node's folder goes to the owner of the folder around it, or the node could not start. */
-export async function withFolderOwner(folder: string, work: () => Promise<void>): Promise<void> {
-  if (process.getuid?.() !== 0) return work();
+/**
+ * What `work` creates gets its owner and mode from `access`. Under `sudo`, anything else in the node's folder goes to the
+ * owner of the folder around it, or the node could not start.
+ */
+export async function withFolderOwner(
+  folder: string,
+  work: () => Promise<void>,
+  access: AccessByPath = new Map(),
+): Promise<void> {
+  const before = new Map([...access.keys()].map((path) => [path, findStats(path)?.ino]));
+  // Docker, or a person with `sudo`, may have made it for the recovery.
+  if (findStats(folder)?.uid === 0 && process.getuid?.() === 0 && (await readdir(folder)).length === 0)
+    before.delete(folder);
+
+  const restoreAccess = () =>
+    applyAccess(
+      access,
+      access.keys().filter((path) => findStats(path)?.ino !== before.get(path)),
+    );
+  if (process.getuid?.() !== 0) return work().finally(restoreAccess);
+
   // oxlint-disable-next-line ledgerhold/no-dropped-failure -- root fails only for a path that does not exist yet
   let top = await realpath(folder).catch(() => folder);
   while (!existsSync(dirname(top))) top = dirname(top);
-  const before = await listRootsFiles(top);
+  const ofRoot = await listRootsFiles(top);
   try {
     await work();
   } finally {
-    for (const [id, path] of await listRootsFiles(top)) if (!before.has(id)) await matchOwnerOfParent(path);
+    await restoreAccess();
+    for (const [id, path] of await listRootsFiles(top))
+      if (!ofRoot.has(id) && !isKeptByRoot(access.get(path))) await matchOwnerOfParent(path);
   }
 }
+
+const isKeptByRoot = (stored: FileAccess | undefined): boolean => stored?.uid === 0;
 
 /** By inode and time of birth, parents first. Follows no link. */
 async function listRootsFiles(path: string, found = new Map<string, string>()): Promise<Map<string, string>> {

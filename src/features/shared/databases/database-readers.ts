@@ -6,7 +6,7 @@ import { DatabaseNotReadable, DatabaseUnavailable, NoSuchDatabase } from '#io/po
 import { createDirectReader } from '#protocols/readers/database-reader.ts';
 import { getProtocol } from '#protocols/registry.ts';
 import type { LoadedConfig } from '../config.ts';
-import type { BaseContext } from '../context.ts';
+import { type BaseContext, getCurrentName } from '../context.ts';
 import { DatabaseSilent, DatabaseUnseen } from '../logins/database-access.ts';
 import type { PreparedNode } from '../nodes.ts';
 import {
@@ -19,7 +19,7 @@ import {
   toRdsComponent,
 } from './rds-database.ts';
 
-export interface ReaderContext extends LoadedConfig, Pick<BaseContext, 'childEnv' | 'databaseAccess'> {
+export interface ReaderContext extends LoadedConfig, Pick<BaseContext, 'childEnv' | 'databaseAccess' | 'currentNames'> {
   /** Called before a direct connection stands in for the probe. */
   readonly onProbeFailure?: (error: LedgerholdError) => void;
 }
@@ -109,7 +109,11 @@ async function askProbeOrDatabase<T>(
   const hasOtherLogin = database.login !== node.components[component]?.positions;
   if (node.probe === undefined || hasOtherLogin || ctx.config.rehearsal === true) return askDatabase();
   const { openProbe } = await import('#aws/deployment/probe.ts');
-  const probe = openProbe({ network: ctx.config.network, node: node.name, region: database.region });
+  const probe = openProbe({
+    network: ctx.config.network,
+    node: getCurrentName(ctx, node.name),
+    region: database.region,
+  });
   try {
     return await question(probe.openDatabase(component, database.identifier));
   } catch (error) {

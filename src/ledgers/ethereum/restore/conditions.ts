@@ -6,7 +6,7 @@ import { passUnlessUnread } from '#features/restore/shared/unread.ts';
 import { checkIdentity, checkKeyKept, checkOnlyCopy } from './identity.ts';
 import type { Job } from './job.ts';
 import { checkBackedUpBlocks, checkOneBranch, checkSavedBlocks, checkSurvivingBlocks } from './late-blocks.ts';
-import { askHeight, checkAllHaveLastBlock, checkOwnNode, withLastBlock } from './network.ts';
+import { askHeight, checkAllHaveLastBlock, checkOwnNode, checkWithQuorum, withLastBlock } from './network.ts';
 import { isStartedByHand } from './restart-steps.ts';
 import { requireRestoredStart } from './started-node.ts';
 
@@ -41,6 +41,17 @@ export function listChainConditions(job: Job): Readonly<Record<string, readonly 
   };
 }
 
+/** Only the own node can show that the recovery has worked. */
+export const requireOwnLogin = ({ own }: Job): RunCondition => ({
+  id: 'own-login',
+  title: `the secrets for the address of ${own?.name} can be read`,
+  read: async () => {
+    await own?.open();
+    return DONE;
+  },
+  remedy: 'Correct the config, and run this again.',
+});
+
 export async function checkNodeDown({ own, plan }: Job, { ctx }: RunState): Promise<StepCheck> {
   const height = await tryRead(() => askHeight(own));
   if (height.failure === undefined && height.value !== undefined)
@@ -74,7 +85,7 @@ function describeNodeConditions(job: Job): Record<'down' | 'key' | 'onlyCopy' | 
     onlyCopy: {
       id: 'only-copy',
       title: `no other node has the key of ${name}`,
-      read: () => checkOnlyCopy(job),
+      read: () => checkWithQuorum(job, job.plan.saved?.last ?? job.plan.head, checkOnlyCopy),
       remedy: 'Stop that copy for good, and run this again: two nodes with one key can split the chain.',
     },
     alive: {
@@ -116,7 +127,7 @@ function describeBlockConditions(
     oneBranch: {
       id: 'one-branch',
       title: 'the nodes and the saved blocks are on one branch',
-      read: withLastBlock(job, checkOneBranch),
+      read: withLastBlock(job, (_, last) => checkWithQuorum(job, last, checkOneBranch)),
       remedy:
         'Agree with the members on a branch (docs/runbooks/blocks-replaced.md). Stop the nodes of the other, move its saved blocks away from the plan, and run this again.',
     },

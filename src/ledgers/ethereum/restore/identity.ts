@@ -5,6 +5,7 @@ import { readEach, tryRead } from '#core/errors.ts';
 import { SEEN_KEY_FILE } from '#core/restore/notes/ledgers.ts';
 import { cannotTell, DONE, notDone, type StepCheck } from '#core/restore/steps.ts';
 import type { RunState } from '#features/restore/contracts/recovery.ts';
+import { checkNodeAccess } from '#features/restore/shared/node-access.ts';
 import { passUnlessUnread } from '#features/restore/shared/unread.ts';
 import { fetchNodeId, fetchValidatorTest } from '#protocols/ethereum/nodes/node-id.ts';
 import type { Job } from './job.ts';
@@ -17,11 +18,15 @@ const readNodeId = (node: Job['own']): Promise<string | undefined> => fetchNodeI
 const askNodeId = (node: NamedNode): Promise<string | undefined> => fetchNodeId((method) => askNode(node, method));
 
 /** A node that runs under its own id shows that a key which is kept elsewhere is in place. */
-export async function checkKeyInPlace({ own, identity }: Job): Promise<StepCheck> {
-  const seen = identity === undefined ? cannotTell() : await checkNodeFiles(identity);
-  return seen.state === 'unknown' && identity?.id !== undefined && identity.id === (await readNodeId(own))
-    ? DONE
-    : seen;
+export async function checkKeyInPlace({ own, identity, paths }: Job): Promise<StepCheck> {
+  if (identity === undefined) return cannotTell();
+
+  const { id, keyPath, files, access = new Map() } = identity;
+  const inPlace = await checkNodeFiles(identity);
+  // A restore test has no node, and so no user.
+  const needsAccess = inPlace.state === 'done' && own !== undefined;
+  const seen = needsAccess ? checkNodeAccess(paths.datadir, [keyPath, ...files.keys()], access) : inPlace;
+  return seen.state === 'unknown' && id !== undefined && id === (await readNodeId(own)) ? DONE : seen;
 }
 
 /** Also notices that a key file has gone. A running node has its key in memory, and would make a new one at its next start. */

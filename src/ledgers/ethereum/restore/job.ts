@@ -6,7 +6,7 @@ import { buildNodeControl, type NodeControl } from '#core/restore/deployments.ts
 import type { RecoveryOptions } from '#core/restore/run-record.ts';
 import { quoteShellPath } from '#core/text/shell-quote.ts';
 import type { Vault } from '#core/vault.ts';
-import { readOwnNode } from '#features/backup/chain/own-node.ts';
+import { readNodeFileModes, readOwnNode } from '#features/backup/chain/own-node.ts';
 import type { StepSource } from '#features/restore/contracts/recovery.ts';
 import { resolveDeployment } from '#features/restore/deployment/open.ts';
 import type { LoadedConfig } from '#features/shared/config.ts';
@@ -18,14 +18,14 @@ import type { ClientPaths } from '#protocols/ethereum/restore/client-commands.ts
 import { detectTesseraLinkSetting } from '#protocols/ethereum/restore/private-state.ts';
 import { findMonitorTwin, getOwnNodeName, listOwnFiles } from '#protocols/schema/chain-node.ts';
 import { readRestoredHead } from './datadir.ts';
-import { locateNodeFiles, type NodeIdentity } from './node-files.ts';
+import { addStoredAccess, locateNodeFiles, type NodeIdentity } from './node-files.ts';
 import { getSavedFileName } from './saved-blocks.ts';
 import { requireGenesis, resolveClientSettings } from './settings.ts';
 import { findChainConfig, listNamedNodes, type NamedNode } from './survey.ts';
 
 /** What a chain's steps are built from. Without `own`, they are for any member's node, and a person follows them. */
 export interface Job {
-  readonly ctx: Pick<VaultContext, 'clock' | 'signal' | 'formatCommand' | 'resolvePath'>;
+  readonly ctx: Pick<VaultContext, 'clock' | 'signal' | 'formatCommand' | 'resolvePath' | 'currentNames'>;
   readonly plan: ChainRestorePlan;
   readonly file: string;
   /** The network's genesis; undefined if it is unknown. */
@@ -69,6 +69,8 @@ export async function prepareJob(
   const settings = await resolveClientSettings(ctx, options, plan.node, async () => plan);
   const { client, binary, container, args, storedGenesis } = settings;
   const last = await readRestoredHead(datadir, plan);
+  const publicKeys = await ctx.readTrustedKeys();
+  const identity = locateNodeFiles(loaded, config, await readOwnNode(vault, config, publicKeys), datadir);
   return {
     ctx,
     // The program and its options come from the config, whatever the plan's file says.
@@ -88,7 +90,7 @@ export async function prepareJob(
     ...findOwnNode(loaded, config, ctx.signal),
     restored: last,
     vault,
-    identity: locateNodeFiles(loaded, config, await readOwnNode(vault, config, await ctx.readTrustedKeys()), datadir),
+    identity: addStoredAccess(identity, await readNodeFileModes(vault, config, publicKeys), datadir),
   };
 }
 

@@ -4,6 +4,7 @@ import { describeSplit } from '#core/chain/observations.ts';
 import { type LedgerholdError, readEach } from '#core/errors.ts';
 import { DONE, notDone, type StepCheck } from '#core/restore/steps.ts';
 import { passUnlessUnread } from '#features/restore/shared/unread.ts';
+import { getCurrentName } from '#features/shared/context.ts';
 import { findSplit } from '#protocols/ethereum/nodes/split.ts';
 import { findNewestChainManifest } from '#vault/chain/newest-history.ts';
 import type { Job } from './job.ts';
@@ -62,8 +63,9 @@ export async function checkBackedUpBlocks(job: Job, last: BlockRef): Promise<Ste
   const { vault, plan, options } = job;
   if (vault === undefined || plan.earlierBranch === true || options?.accept?.includes('newer-copy') === true)
     return DONE;
-  const { head, seq = 0 } = (await findNewestChainManifest(vault, plan.node)) ?? {};
-  if (!head || seq <= plan.seq || head.number <= last.number) return DONE;
+  const current = getCurrentName(job.ctx, plan.node);
+  const { head, seq = 0 } = (await findNewestChainManifest(vault, current)) ?? {};
+  if (!head || (current === plan.node && seq <= plan.seq) || head.number <= last.number) return DONE;
   return (await compareBlock(listNodes(job), head)).holders.length > 0
     ? DONE
     : notDone(`the vault has block ${head.number} by now, and no node that answers has it`);

@@ -1,8 +1,9 @@
 import type { BlockRef } from '#core/chain/chain.ts';
-import { readOrElse } from '#core/errors.ts';
+import { readOrElse, tryRead } from '#core/errors.ts';
 import { cannotTell, DONE, notDone, type StepCheck } from '#core/restore/steps.ts';
 import { pause } from '#local/timers.ts';
 import { toMilliseconds } from '#protocols/ethereum/blocks/timestamp.ts';
+import { countBftAgreement } from '#protocols/ethereum/nodes/quorum.ts';
 import { isQuorumWithoutConsensusEngine } from '#protocols/ethereum/restore/import-method.ts';
 import { getLowercasedGenesisConfig, normalizeRules } from '#protocols/ethereum/restore/rules.ts';
 import { ignoreAbsentNode } from '#protocols/shared/answers.ts';
@@ -63,6 +64,34 @@ export async function isRunning({ plan, genesis, others = [], ctx: { clock } }: 
     return Number(number) > last.number && toMilliseconds(Number(timestamp)) > since;
   });
   return (await Promise.all(answers)).includes(true);
+}
+
+/**
+ * Makes a check that asks the other nodes. Another member's node may refuse this machine, or fail for days. It is left
+ * out, like one that is down, if a quorum is on the branch of `last`: alone it can commit no block.
+ */
+export async function checkWithQuorum(
+  job: Job,
+  last: BlockRef,
+  check: (job: Job, last: BlockRef) => Promise<StepCheck>,
+): Promise<StepCheck> {
+  const seen = await check(job, last);
+  if (seen.unread === undefined) return seen;
+
+  const { own, others = [] } = job;
+  const reads = await Promise.all(others.map((node) => tryRead(() => askHash(node, last.number))));
+  const readable = others.filter((_, at) => reads[at]?.failure === undefined);
+  if (readable.length === others.length) return seen;
+
+  const holders = others.filter((_, at) => reads[at]?.failure === undefined && reads[at]?.value === last.hash);
+  // The own node counts with its restored blocks.
+  const countValidators = (nodes: readonly NamedNode[]) =>
+    [own ?? [], nodes].flat().filter(({ isMonitor }) => isMonitor !== true).length;
+  const isAgreed = holders.length > 0 && countValidators(holders) >= countBftAgreement(countValidators(others));
+  if (!isAgreed && !(await isRunning(job, last))) return seen;
+
+  const rest = await check({ ...job, others: readable }, last);
+  return rest.state === 'done' ? { ...rest, isUnchecked: true, detail: seen.detail } : rest;
 }
 
 const POLL_SECONDS = 0.25;

@@ -3,7 +3,7 @@ import { existsSync, lstatSync, statSync } from 'node:fs';
 import { chmod, chown, mkdir, readFile, rename } from 'node:fs/promises';
 import { dirname, join, relative } from 'node:path';
 import { Readable } from 'node:stream';
-import { formatNodeId, type StoredNodeFile } from '#core/chain/identity.ts';
+import { formatNodeId, type NodeFileModes, type StoredNodeFile } from '#core/chain/identity.ts';
 import { cannotTell, DONE, notDone, type StepCheck } from '#core/restore/steps.ts';
 import {
   decryptNodeFile,
@@ -18,6 +18,7 @@ import { openDecryption } from '#features/shared/decryption.ts';
 import { FileNotWritten } from '#features/shared/system/new-file.ts';
 import { UsageError } from '#features/shared/usage-error.ts';
 import { succeeds } from '#io/async/succeeds.ts';
+import { type AccessByPath, applyAccess, findStats, locateAccess } from '#io/system/file-access.ts';
 import { getWriteRemedy } from '#io/system/file-errors.ts';
 import { matchOwnerOfParent } from '#local/state/state-folder.ts';
 import { deriveNodeId } from '#protocols/ethereum/nodes/node-id.ts';
@@ -39,6 +40,8 @@ export interface NodeIdentity {
   readonly unnamed?: ReadonlySet<string>;
   /** For each of `files` whose record may not be the newest, the reason. */
   readonly doubts?: ReadonlyMap<string, string>;
+  /** The owners and modes that the vault has of `files`, the data directory and the folders above them. */
+  readonly access?: AccessByPath;
   /** Where a path of the config is on this machine. */
   readonly locate: (file: string) => string;
 }
@@ -67,6 +70,28 @@ export function locateNodeFiles(
     doubts: new Map([...doubts].filter(([file]) => file !== keyFile).map(([file, why]) => [locate(file), why])),
     locate,
   };
+}
+
+/** Adds the stored owners and modes, of which `modes` has the newest first. */
+export function addStoredAccess(
+  identity: NodeIdentity,
+  modes: readonly NodeFileModes[],
+  datadir: string,
+): NodeIdentity {
+  const ofDatadir = modes.find(({ path }) => identity.locate(path) === datadir);
+  const ofFiles = [...identity.files].map(([path, record]) =>
+    locateAccess(path, modes.find((each) => each.path === record?.path)?.access),
+  );
+  const all = [...ofFiles, locateAccess(datadir, ofDatadir?.access)];
+  return { ...identity, access: new Map(all.flatMap((each) => [...each])) };
+}
+
+/** Under root, gives a new data directory to the node's user, to whom the import then gives its files. */
+export async function prepareDatadir({ access = new Map() }: NodeIdentity, datadir: string): Promise<void> {
+  if (process.getuid?.() !== 0 || !access.has(datadir) || (findStats(datadir)?.uid ?? 0) !== 0) return;
+
+  await mkdir(datadir, { recursive: true, mode: 0o700 });
+  await applyAccess(access, [datadir]);
 }
 
 /** Undefined if the file cannot be read, or is no key. */
@@ -170,23 +195,28 @@ export async function putBackSettings(
   await writeNodeFiles(
     run,
     missing.filter(([path]) => mayEnter || !isInside(path)),
+    node,
     owner,
   );
 }
 
 export const putBackNodeFiles = async (run: RunState, node: NodeIdentity, owner?: Owner): Promise<void> =>
-  writeNodeFiles(run, await readMissingFiles(run, node), owner);
+  writeNodeFiles(run, await readMissingFiles(run, node), node, owner);
 
-/** Another key is renamed, because it may be the only copy. Without `owner`, a file goes to the owner of its folder. */
+/**
+ * Another key is renamed, because it may be the only copy. `owner` replaces the stored one. Without either, a file goes
+ * to the owner of its folder.
+ */
 async function writeNodeFiles(
   run: RunState,
   files: Iterable<[path: string, bytes: Uint8Array]>,
+  { access = new Map() }: NodeIdentity,
   owner: Owner | undefined,
 ): Promise<void> {
   const { report, signal } = run.ctx;
   for (const [path, bytes] of files) {
     try {
-      await createFolders(dirname(path), owner);
+      await createFolders(dirname(path), access, owner);
       if (path.endsWith(FOLDER_SUFFIX)) continue;
 
       // Also a link whose target is lost.
@@ -196,8 +226,8 @@ async function writeNodeFiles(
         report({ type: 'warning', message: `${path} was not the node’s own, and is kept as ${aside}` });
       }
       await writeSecretFile(path, Readable.from([bytes]), signal);
-      if (isScript(bytes)) await chmod(path, 0o700);
-      await setOwner(path, owner);
+      if (isProgram(bytes)) await chmod(path, 0o700);
+      await setAccess(path, access, owner);
     } catch (cause) {
       signal.throwIfAborted();
       const remedy = getWriteRemedy(cause, 'Run this as a user who may write there.');
@@ -206,15 +236,19 @@ async function writeNodeFiles(
   }
 }
 
-/** A record has no file modes, and a service may mount its entrypoint. */
-const isScript = (bytes: Uint8Array): boolean => Buffer.from(bytes.subarray(0, 2)).toString() === '#!';
+/** An old backup has no file modes, and a service may mount its entrypoint. */
+const isProgram = (bytes: Uint8Array): boolean =>
+  ['#!', '\x7fELF'].some((start) => Buffer.from(bytes.subarray(0, start.length)).toString() === start);
 
-const setOwner = (path: string, owner: Owner | undefined): Promise<void> =>
-  owner === undefined ? matchOwnerOfParent(path) : chown(path, owner.uid, owner.gid);
+async function setAccess(path: string, access: AccessByPath, owner: Owner | undefined): Promise<void> {
+  await (owner === undefined ? matchOwnerOfParent(path) : chown(path, owner.uid, owner.gid));
+  // A container that runs as root can use the files of any owner.
+  await applyAccess(access, [path], owner?.uid === 0 ? undefined : owner);
+}
 
-async function createFolders(path: string, owner: Owner | undefined): Promise<void> {
+async function createFolders(path: string, access: AccessByPath, owner: Owner | undefined): Promise<void> {
   if (existsSync(path)) return;
-  await createFolders(dirname(path), owner);
+  await createFolders(dirname(path), access, owner);
   await mkdir(path, { mode: 0o700 });
-  await setOwner(path, owner);
+  await setAccess(path, access, owner);
 }

@@ -4,6 +4,8 @@ import type { Command } from '#core/restore/plan.ts';
 import { byHand, DONE } from '#core/restore/steps.ts';
 import type { Recovery, Run, Step, StepSource } from '#features/restore/contracts/recovery.ts';
 import { commandsOrPerson } from '#features/restore/deployment/control.ts';
+import { assertCreatable } from '#features/restore/shared/node-access.ts';
+import { getCurrentName } from '#features/shared/context.ts';
 import { UsageError } from '#features/shared/usage-error.ts';
 import { CLIENT_COMMANDS, omitStandardHazards } from '#protocols/ethereum/restore/client-commands.ts';
 import {
@@ -11,14 +13,14 @@ import {
   detectProofOfStake,
   type NetworkClient,
 } from '#protocols/ethereum/restore/proof-of-stake.ts';
-import { checkNodeDown, listChainConditions } from './conditions.ts';
+import { checkNodeDown, listChainConditions, requireOwnLogin } from './conditions.ts';
 import { findContainerOwner, type Owner } from './container.ts';
-import { readRestoredHead } from './datadir.ts';
+import { readRestoredHead, WORK_FOLDER } from './datadir.ts';
 import { checkKeyInPlace } from './identity.ts';
 import { type Job, NO_DATADIR, prepareJob } from './job.ts';
 import { checkSurvivingBlocks } from './late-blocks.ts';
 import { checkOwnNode, checkSurvivorsFound, withLastBlock } from './network.ts';
-import { putBackNodeFiles, putBackSettings, readMissingFiles } from './node-files.ts';
+import { prepareDatadir, putBackNodeFiles, putBackSettings, readMissingFiles } from './node-files.ts';
 import { checkNodeSetup } from './node-setup.ts';
 import { describePlannedTime } from './recovery-time.ts';
 import { describeIsolatedStart, listRestartSteps } from './restart-steps.ts';
@@ -42,6 +44,7 @@ export async function buildChainRecovery(source: StepSource, plan: ChainRestoreP
       ...omitStandardHazards(job.plan.client, plan.hazards),
     ],
     loses: [`blocks after ${(saved?.last ?? head).number}, unless another node has them`],
+    preconditions: [requireOwnLogin(job)],
     steps: listChainSteps(job),
     after: [`${LATE_NODE}: ${explainLateNode(job)}.`],
   };
@@ -65,13 +68,14 @@ export function toStartCommands(job: Job): NonNullable<ChainRestorePlan['start']
  */
 export function listChainSteps(job: Job): Step[] {
   const { node } = job.plan;
+  const current = getCurrentName(job.ctx, node);
   const conditions = listChainConditions(job);
   const steps = [...listImportSteps(job), ...listFileSteps(job), ...listRestartSteps(job)];
   const closing: Step =
     job.isReadOnly === true
       ? // Its conditions are all of its work.
         { id: 'check-node', title: 'Check that the node stays up', action: async () => {} }
-      : { id: `backup-${node}`, title: `Back up ${node}`, action: (run) => run.backUp(node) };
+      : { id: `backup-${node}`, title: `Back up ${current}`, action: (run) => run.backUp(current) };
   return [
     ...steps.map((step) => ({ ...step, requires: conditions[step.id] })),
     { ...closing, requires: conditions['recovered'] },
@@ -96,8 +100,11 @@ function listImportSteps(job: Job): Step[] {
       action: async (run) => {
         const missing = identity && (await readMissingFiles(run, identity));
         if (own !== undefined) await checkNodeSetup(job, run, missing);
+        assertCreatable(missing?.keys() ?? []);
         if ((await readRestoredHead(datadir, plan)) !== undefined) return;
         await run.apply(plan, file, { ...(await buildRequest(run)), checksOnly: true });
+        assertCreatable([join(datadir, WORK_FOLDER)]);
+        await findOwner(job, run);
       },
     },
     {
@@ -123,6 +130,7 @@ function listImportSteps(job: Job): Step[] {
       alwaysActs: true,
       action: async (run) => {
         if ((await checkImported()).state === 'done') return;
+        if (identity !== undefined) await prepareDatadir(identity, datadir);
         if (identity !== undefined && job.paths.args.some((arg) => /^--config|\//.test(arg)))
           await putBackSettings(run, identity, datadir, await findOwner(job, run));
         await run.apply(plan, file, { ...(await buildRequest(run)), takesSurvivors: true });

@@ -4,6 +4,7 @@ import { FILES_FOR_CLOSING, REPLICA_LEASE } from '#core/restore/notes/ledgers.ts
 import { cannotTell, DONE, notDone, type StepCheck } from '#core/restore/steps.ts';
 import type { RunCondition, RunState } from '#features/restore/contracts/recovery.ts';
 import { checkDeploymentDown } from '#features/restore/deployment/control.ts';
+import { checkNodeAccess } from '#features/restore/shared/node-access.ts';
 import { NodeInfo } from '#protocols/lightning/captures.ts';
 import { PLUGIN_FILE, readChannelsCopy, UNREAD_REPLICA } from '#protocols/lightning/options.ts';
 import { findSocket } from '#protocols/lightning/socket.ts';
@@ -13,7 +14,15 @@ import { readSettings, SETTINGS_FILE } from '../replication/plugin/settings.ts';
 import { findProcessUsing } from '../replication/start/local-database.ts';
 import { compareHsmSecretWithNodeId } from '../replication/use-cases/secret.ts';
 import { checkReplica, RESTORED_ELSEWHERE_REMEDY } from './files.ts';
-import { getNodeId, hasDatabase, type LightningTarget, openRpc, readConfig, readReplica } from './target.ts';
+import {
+  getNodeId,
+  hasDatabase,
+  type LightningTarget,
+  locateStoredFiles,
+  openRpc,
+  readConfig,
+  readReplica,
+} from './target.ts';
 
 export const LOST_AGAIN_REMEDY = 'Give the node a folder that nothing else changes, and run this again.';
 
@@ -45,13 +54,23 @@ export const requireFiles = (target: LightningTarget): RunCondition => ({
     if (secret.kind === 'wrong') return notDone(secret.why);
     if (!isClosing && 'settings.replica' in manifest.facts && !existsSync(join(folder, SETTINGS_FILE)))
       return notDone(`${SETTINGS_FILE} is missing`);
-    return run.notes.get(FILES_FOR_CLOSING) === isClosing || (await isNodeRunning(folder))
-      ? DONE
+
+    const isWritten = run.notes.get(FILES_FOR_CLOSING) === isClosing;
+    const seen = isWritten
+      ? await checkAccess(run, target)
       : notDone('its command line was not written for this route');
+    return seen.state === 'done' || (await isNodeRunning(folder)) ? DONE : seen;
   },
   remedy: LOST_AGAIN_REMEDY,
   restoredBy: ['files', target.isClosing ? 'recovery-file' : 'database'],
 });
+
+async function checkAccess(run: RunState, target: LightningTarget): Promise<StepCheck> {
+  if (run.root !== undefined) return DONE;
+
+  const { paths, access } = await locateStoredFiles(run, target);
+  return checkNodeAccess(target.folder, paths, access);
+}
 
 export const requireAlive = (target: LightningTarget): RunCondition => ({
   id: `alive-${target.plan.node}`,

@@ -30,8 +30,16 @@ import {
 } from './conditions.ts';
 import { buildExternalSteps, requireFitDatabase, requireNewestDatabase } from './external.ts';
 import { CLOSING_ADVICE, checkReplica, confirmFreshFiles, fetchDatabase, restoreFiles, START_SCRIPT } from './files.ts';
+import { assertMachineReady, inspectReplica } from './first-checks.ts';
 import { CLOSE_CHANNELS } from './hazards.ts';
-import { getArgs, hasDatabase, isDatabaseExternal, type LightningTarget, openRpc } from './target.ts';
+import {
+  getArgs,
+  hasDatabase,
+  isDatabaseExternal,
+  type LightningTarget,
+  locateStoredFiles,
+  openRpc,
+} from './target.ts';
 import { buildReplicaTest } from './test-replica.ts';
 
 /** Takes the database from the replica. Closes the channels only if a person asks for that. */
@@ -41,12 +49,16 @@ export const buildLightningSteps: WalletRecovery = ({ options, testFolder }, set
     testFolder ?? (prepared && getSetLedger('lightning').getReplicationFolder?.(prepared.node)) ?? 'FOLDER/NETWORK';
   const target = { ...set, folder, isClosing: options?.accept?.includes(CLOSE_CHANNELS) === true };
   const alive = requireAlive(target);
-  const verify = async (run: Run) => void (await confirmFreshFiles(run, target));
+  const verify = async (run: Run) => {
+    await confirmFreshFiles(run, target);
+    await assertMachineReady(run, target);
+  };
   const isExternal = isDatabaseExternal(target);
   const files: Step = {
     id: 'files',
     title: `Restore hsm_secret and the settings from ${set.plan.set}`,
-    action: (run) => withFolderOwner(folder, () => restoreFiles(run, target)),
+    action: async (run) =>
+      withFolderOwner(folder, () => restoreFiles(run, target), (await locateStoredFiles(run, target)).access),
     test: { name: 'put back hsm_secret and the settings' },
     requires: [requireDown(target)],
   };
@@ -99,6 +111,7 @@ export const buildLightningSteps: WalletRecovery = ({ options, testFolder }, set
       describeBitcoindNeed(target),
     ],
     loses: [],
+    inspections: isExternal ? [] : [(run) => inspectReplica(run, target)],
     steps: [
       ...first,
       ...(isExternal

@@ -1,11 +1,13 @@
 import { statSync } from 'node:fs';
+import { resolve } from 'node:path';
 import { tryParseJson } from '#core/parsing/json.ts';
 import { LIGHTNINGD_ARGS } from '#core/restore/notes/ledgers.ts';
 import type { PlannedSet, RunState } from '#features/restore/contracts/recovery.ts';
 import { hasPart, readPart } from '#features/restore/steps/wallet.ts';
+import { locateAccess } from '#io/system/file-access.ts';
 import { getDatabasePath, getLastOptionValue, type LightningdConfig } from '#protocols/lightning/lightningd-config.ts';
 import { createLightningRpc, type LightningRpc } from '#protocols/lightning/rpc.ts';
-import { StoredSettings } from '#protocols/lightning/settings.ts';
+import { SETTINGS_FILE, StoredSettings } from '#protocols/lightning/settings.ts';
 import { listFolderArgs, loadConfiguredNode, loadLightningdConfig } from '../replication/use-cases/local-node.ts';
 import { readStatusOnce } from '../replication/use-cases/replica-copy.ts';
 import { isPostgresWallet, parseWallet, type Wallet } from '../replication/wallet/address.ts';
@@ -33,6 +35,15 @@ export const readStoredSettings = async (
   target: LightningTarget,
 ): Promise<StoredSettings | undefined> =>
   hasPart(target, 'settings') ? StoredSettings.parse(tryParseJson(await readPart(run, target, 'settings'))) : undefined;
+
+/** The files that a recovery puts back, with their owners and modes if the backup has those. */
+export async function locateStoredFiles(run: RunState, target: LightningTarget) {
+  const { folder } = target;
+  const { files = {}, access } = (await readStoredSettings(run, target)) ?? {};
+  const paths = ['hsm_secret', SETTINGS_FILE, ...Object.keys(files)].map((name) => resolve(folder, name));
+  // A restore test has no node, and must not touch the live one's files.
+  return { paths, access: locateAccess(folder, run.root === undefined ? access : undefined) };
+}
 
 export const WALLET_ARG = '--wallet=';
 

@@ -8,8 +8,11 @@ import type { RunCondition, RunState } from '#features/restore/contracts/recover
 import { checkDeploymentDown } from '#features/restore/deployment/control.ts';
 import { inspectOldNode } from '#features/restore/kinds/node/running-node.ts';
 import { OldNodeActive } from '#features/restore/shared/errors.ts';
+import { checkNodeAccess } from '#features/restore/shared/node-access.ts';
 import { loadSetOfPlan } from '#features/restore/shared/planned-set.ts';
+import { locateAccess } from '#io/system/file-access.ts';
 import { isLocked } from '#io/system/file-locks.ts';
+import { CONF_FILES } from '#protocols/multichain/conf.ts';
 import { multichainFence } from '#protocols/multichain/fence/fence.ts';
 import { readNodeState } from '#protocols/multichain/fence/other-nodes.ts';
 import { findOwnAddressUsedByOtherActiveNode } from '#protocols/multichain/fence/twin.ts';
@@ -50,7 +53,11 @@ export const requirePrepared = (node: NewNode, folder: string): RunCondition => 
   title: `${node.set.plan.node} starts with its mining paused`,
   read: async (run) => {
     const fresh = await node.describeFresh(run);
-    return fresh === undefined ? checkFolderPrepared(folder) : notDone(fresh);
+    const prepared = fresh === undefined ? await checkFolderPrepared(folder) : notDone(fresh);
+    if (prepared.state !== 'done' || run.root !== undefined) return prepared;
+
+    const files = CONF_FILES.map((name) => join(folder, name));
+    return checkNodeAccess(folder, files, locateAccess(folder, (await node.readKeys(run)).access));
   },
   remedy: LOST_AGAIN_REMEDY,
   restoredBy: ['folder'],

@@ -8,8 +8,9 @@ import { NEW_WALLET } from '#core/restore/notes/ledgers.ts';
 import { byHand, cannotTell, DONE, notDone, type StepCheck } from '#core/restore/steps.ts';
 import type { PlannedSet, RunState, Step } from '#features/restore/contracts/recovery.ts';
 import { unpackSecretFolder } from '#features/restore/shared/secret-files.ts';
-import { hasPart, openPart, setAside, writeMissingFiles } from '#features/restore/steps/wallet.ts';
+import { hasPart, openPart, setAside, withFolderOwner, writeMissingFiles } from '#features/restore/steps/wallet.ts';
 import { isListening } from '#io/http/is-listening.ts';
+import { applyAccess, locateAccess } from '#io/system/file-access.ts';
 import { rewriteFile } from '#io/system/replace-file.ts';
 import { ignoreMissing } from '#local/disk/disk-errors.ts';
 import type { NodePorts } from '#protocols/contracts/fetched.ts';
@@ -76,6 +77,15 @@ export const buildMakeRoomStep = (
  * key, and so needs no grant. One that has a wallet keeps its data.
  */
 export async function prepareFolder(run: RunState, folder: string, job: FolderJob): Promise<void> {
+  if (job.live === undefined) return fillFolder(run, folder, job);
+
+  const access = new Map(locateAccess(folder, job.keys.access));
+  // It may get the node's key, and so stays private until the first start is over.
+  access.delete(join(folder, 'multichain.conf'));
+  await withFolderOwner(folder, () => fillFolder(run, folder, job), access);
+}
+
+async function fillFolder(run: RunState, folder: string, job: FolderJob): Promise<void> {
   const { live, keys } = job;
   await restoreStoredData(run, folder, job);
 
@@ -113,7 +123,7 @@ interface RpcSettings {
   readonly port: string;
 }
 
-async function resolveRpcSettings(live: FolderJob['live']): Promise<RpcSettings> {
+export async function resolveRpcSettings(live: FolderJob['live']): Promise<RpcSettings> {
   const password = live && (await live.ports.secret(live.node.auth.password).catch(ignoreError(SecretMissing)));
   const user = live?.node.auth.user ?? 'test';
   const login = [`rpcuser=${user}`, `rpcpassword=${password ?? randomUUID()}`];
@@ -172,7 +182,14 @@ async function writeSeed(run: RunState, folder: string, seeds: readonly string[]
   });
 }
 
-export const releaseFolder = (folder: string): Promise<void> => editConf(folder, removeFirstStartOptions);
+/** Removes the options of the first start. If the config is then the stored one, it gets its owner and mode again. */
+export async function releaseFolder(folder: string, keys?: Pick<KeysDocument, 'files' | 'access'>): Promise<void> {
+  await editConf(folder, removeFirstStartOptions);
+
+  const { files } = await readNodeFiles(folder, ['multichain.conf']);
+  if (files['multichain.conf'] === keys?.files?.['multichain.conf'])
+    await applyAccess(locateAccess(folder, keys?.access), [join(folder, 'multichain.conf')]);
+}
 
 async function editConf(folder: string, edit: (text: string) => string): Promise<void> {
   const file = join(folder, 'multichain.conf');

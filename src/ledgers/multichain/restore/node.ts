@@ -2,7 +2,8 @@ import * as z from 'zod';
 import { readOrElse } from '#core/errors.ts';
 import { MINING_RESUMED_AT, MINING_RESUMED_HEIGHT } from '#core/restore/notes/ledgers.ts';
 import { cannotTell, DONE, notDone, type StepCheck } from '#core/restore/steps.ts';
-import type { PlannedSet, RunState } from '#features/restore/contracts/recovery.ts';
+import type { PlannedSet, RunState, StepSource } from '#features/restore/contracts/recovery.ts';
+import type { RecoveredNode } from '#features/restore/deployment/node.ts';
 import { readPart } from '#features/restore/steps/wallet.ts';
 import { requireNamedOrOnlyNode } from '#features/shared/config.ts';
 import { createNodePorts } from '#features/shared/ledgers/ledger-ports.ts';
@@ -11,13 +12,17 @@ import { type KeysDocument, parseKeysDocument } from '#protocols/multichain/docu
 import { SetBlockMissing, SurvivorAhead } from '#protocols/multichain/restore/errors.ts';
 import { preflightRestore } from '#protocols/multichain/restore/preflight.ts';
 import { createWalletRpc } from '#protocols/multichain/rpc.ts';
-import { type MultiChainNode } from '#protocols/multichain/schema.ts';
+import { getDataFolder, type MultiChainNode } from '#protocols/multichain/schema.ts';
 import { describeFreshFolder } from './folder.ts';
 
 /** Block times after which a chain without pending transactions counts as idle. */
 const IDLE_AFTER_BLOCKS = 4;
 
 export type NewNode = ReturnType<typeof openNode>;
+
+/** Undefined if neither the request nor the config names the data folder. */
+export const findDataFolder = ({ testFolder, options }: StepSource, { prepared }: RecoveredNode): string | undefined =>
+  testFolder ?? options?.datadir ?? (prepared && getDataFolder(prepared.node as MultiChainNode));
 
 /** Reads the node that gets the keys of a backup. `folder`: its data folder, if that is known. */
 export function openNode(set: PlannedSet, folder: string | undefined) {

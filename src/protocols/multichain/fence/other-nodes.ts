@@ -20,6 +20,8 @@ export const copyNodeConfigWithEndpoint = (
 
 export const formatStandbyName = ({ name }: MultiChainNode): string => `the standby of ${name}`;
 
+export const formatReplacedName = ({ rpc }: OtherNodeConfig): string => `the node in \`replaces\` (${rpc})`;
+
 const Info = z.looseObject({
   blocks: z.int().min(0),
   incomingpaused: z.boolean().default(false),

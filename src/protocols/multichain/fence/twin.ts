@@ -4,7 +4,7 @@ import { ignoreAbsentNode } from '../../shared/answers.ts';
 import { WrongChainName } from '../errors.ts';
 import { createWalletRpc, type MultiChainRpcNode } from '../rpc.ts';
 import type { MultiChainNode } from '../schema.ts';
-import { type Handshakes, readHandshakeAddresses, readNodeState } from './other-nodes.ts';
+import { formatReplacedName, type Handshakes, readHandshakeAddresses, readNodeState } from './other-nodes.ts';
 import type { OtherNodeConfig } from './schema.ts';
 
 export type TwinNode = MultiChainRpcNode & Pick<MultiChainNode, 'standby' | 'replaces'>;
@@ -41,13 +41,15 @@ export async function findOwnAddressUsedByOtherActiveNode(
 
 /** Returns undefined if the config has no such node. */
 async function readPeerState(
-  node: MultiChainRpcNode,
+  node: TwinNode,
   other: OtherNodeConfig | undefined,
   ports: NodePorts,
 ): Promise<{ readonly identity: string; readonly isPaused: boolean } | undefined> {
   if (other === undefined || other.rpc === node.rpc) return undefined;
+
+  const name = other === node.replaces ? formatReplacedName(other) : `the node at ${other.rpc}`;
   const rpc = await readOrElse(
-    () => createWalletRpc({ ...node, ...other }, ports, RPC_TIMEOUT_MS),
+    () => createWalletRpc({ ...node, ...other, name }, ports, RPC_TIMEOUT_MS),
     // oxlint-disable-next-line ledgerhold/no-dropped-failure -- a lost node takes its password along, and the fence asks without one
     () => undefined,
   );

@@ -1,11 +1,19 @@
 import { isRecoveredByWorkflow } from '#config/aws/recovery.ts';
 import type { LoadedConfig } from '#features/shared/config.ts';
-import { NotSupportedYet, requireNamedOrOnlyNode } from '#features/shared/config.ts';
+import { NotSupportedYet, requireNamedOrOnlyNode, UnknownNode } from '#features/shared/config.ts';
 import type { Context } from '#features/shared/context.ts';
+import { isInConfig } from '#features/shared/inventory/retired-nodes.ts';
 import type { DeploymentConfig } from '#protocols/schema/node-schema.ts';
 
 /** Throws `UnknownNode`, or `NotSupportedYet` for a node with dumps, volumes or a chain. */
 export function assertRecoveredByWorkflow(ctx: Context, names: readonly string[]): void {
+  const unknown = names.find((name) => !isInConfig(ctx.config, name));
+  if (unknown !== undefined)
+    throw new UnknownNode(
+      `the config has no node ${unknown}`,
+      'Check the name. To recover a renamed or retired node, run `ledgerhold restore run` without the workflow.',
+    );
+
   const other = names.find((name) => !isRecoveredByWorkflow(requireNamedOrOnlyNode(ctx.config, name)));
   if (other === undefined) return;
   throw new NotSupportedYet(
