@@ -1,4 +1,4 @@
-import { mkdtempSync, rmSync } from 'node:fs';
+import { chmodSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, jest } from '@jest/globals';
@@ -39,6 +39,8 @@ export let build: WalletBackup['build'];
 beforeAll(async () => {
   world = new LightningWorld(folder);
   world.copyOldDisk();
+  chmodSync(folder, 0o750);
+  chmodSync(world.path('hsm_secret'), 0o640);
   // The start makes version 100, which the backup records, and which every later world's replica has.
   world.writeDatabase(99);
   world.replica.version = 99;

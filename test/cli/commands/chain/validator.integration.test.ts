@@ -1,4 +1,4 @@
-import { mkdir, mkdtemp, readdir, readFile, rename, rm, stat, symlink, writeFile } from 'node:fs/promises';
+import { chmod, chown, mkdir, mkdtemp, readdir, readFile, rename, rm, stat, symlink, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
@@ -468,4 +468,63 @@ test('a node whose vault is lost starts from a copy before the vault is filled',
   expect(await recover(...options)).toMatchObject({ code: 'RECOVERED' });
   expect(await list('vault')).toContain('chain/chain/manifests/00000002.json');
   expect(await cli('verify', '--all')).toMatchObject({ exit: 0 });
+});
+
+const describeAccess = async (path: string) => {
+  const { uid, gid, mode } = await stat(at(path));
+  return `${uid}:${gid} ${(mode & 0o777).toString(8)}`;
+};
+
+// Only root can give a file away.
+(process.getuid?.() === 0 ? test : test.skip).each(['stored', 'missing'])(
+  'owners and modes that are %s come back, or hold the start',
+  async (modes) => {
+    await mkdir(at('etc'), { mode: 0o755 });
+    await writeFile(at('etc/helper'), 'a program', { mode: 0o755 });
+    await chown(at('data'), 4242, 4242);
+    await chown(at('secrets/key'), 0, 4242);
+    await chmod(at('secrets/key'), 0o640);
+    const stop = await configure([OWN], { datadir: 'data', keyFile: 'secrets/key', files: ['etc'] });
+    await backUp();
+    await stop();
+    const paths = ['data', 'secrets', 'secrets/key', 'etc', 'etc/helper'];
+    const before = await Promise.all(paths.map(describeAccess));
+    for (const path of ['data', 'secrets', 'etc']) await rm(at(path), { recursive: true });
+    if (modes === 'missing') {
+      await rm(at('vault/ledgers/ethereum/node-file-modes'), { recursive: true });
+      await mkdir(at('data'));
+      await chown(at('data'), 4242, 4242);
+    }
+
+    const { step } = await recover('--identity', 'identity.txt');
+
+    const held = { id: 'node-files', detail: expect.stringMatching(/etc\/helper.* give user 4242 no access/) };
+    expect(step).toMatchObject(modes === 'stored' ? { id: 'start-node' } : held);
+    if (modes === 'stored') expect(await Promise.all(paths.map(describeAccess))).toEqual(before);
+  },
+);
+
+test('a renamed chain’s dry run finds its old backup, and a folder that cannot take a file', async () => {
+  const stop = await configure([OWN, {}], FILES);
+  await backUp();
+  await stop();
+  await writeFile(at('ledgerhold.yaml'), (await read('ledgerhold.yaml')).replace('"name":"chain"', '"name":"renamed"'));
+  await rm(at('secrets'), { recursive: true });
+  await writeFile(at('secrets'), 'a file in the place of the folder');
+  const options = ['--node', 'renamed', '--datadir', 'new', '--identity', 'identity.txt'];
+
+  expect(await recover(...options, '--dry-run')).toMatchObject({ error: { name: 'FileNotWritten' } });
+
+  await rm(at('secrets'));
+  expect(await recover(...options)).toMatchObject({ nodes: ['renamed'], step: { id: 'start-node' } });
+  expect(await read('secrets/key')).toBe(KEYS.own.text);
+});
+
+test('a retired chain is not restored into the config’s other chain', async () => {
+  await configure([OWN]);
+  await backUp();
+  await configure([{ ...OWN, blocks: await buildValidatorBlocks(5) }]);
+  await writeFile(at('ledgerhold.yaml'), (await read('ledgerhold.yaml')).replace('"name":"chain"', '"name":"other"'));
+
+  expect(await recover('--node', 'chain', '--datadir', 'new')).toMatchObject({ error: { name: 'UnknownNode' } });
 });

@@ -1,4 +1,4 @@
-import { chownSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
+import { chmodSync, chownSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { DatabaseSync } from 'node:sqlite';
 import { beforeEach, expect, test } from '@jest/globals';
 import { SPOOLS_FOLDER } from '#core/restore/notes/ledgers.ts';
@@ -87,3 +87,41 @@ test('another Lightning node that has channels is never set aside', async () => 
     expect(readdirSync(folder).filter((name) => statSync(world.path(name)).uid !== 1234)).toEqual([]);
   },
 );
+
+test('the folder and the secret come back with their modes', async () => {
+  rmSync(folder, { recursive: true });
+
+  expect(await run()).toBeUndefined();
+  expect([folder, world.path('hsm_secret')].map((path) => statSync(path).mode & 0o777)).toEqual([0o750, 0o640]);
+});
+
+// Only root can give a folder away.
+(process.getuid?.() === 0 ? test : test.skip)('a file that the folder’s owner cannot read holds the start', async () => {
+  world.copyOldDisk();
+  chmodSync(world.path('hsm_secret'), 0o600);
+  chownSync(folder, 4242, 4242);
+
+  expect(await run()).toMatchObject({ step: { id: 'own-secret' }, detail: expect.stringContaining('hsm_secret') });
+});
+
+test('a plugin that does not run here ends the recovery before the stop', async () => {
+  world.copyOldDisk();
+  world.pluginFailure = 'the plugin cannot be started';
+  let stops = 0;
+  world.stop = () => void (stops += 1);
+
+  await expect(run()).rejects.toThrow('the plugin cannot be started');
+  expect(stops).toBe(0);
+});
+
+test('a dry run shows whether the replica has the database', async () => {
+  const [inspect] = (await build()).inspections ?? [];
+  const read = async () => (await inspect?.({ ctx: world.ctx, identity: undefined, notes: world.notes }))?.checks;
+  expect(await read()).toMatchObject([{ state: 'unknown' }]);
+
+  world.copyOldDisk();
+  expect(await read()).toMatchObject([{ state: 'done' }]);
+
+  world.replica.isLost = true;
+  expect(await read()).toMatchObject([{ state: 'not-done' }]);
+});

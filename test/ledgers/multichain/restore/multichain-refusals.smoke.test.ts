@@ -1,9 +1,9 @@
-import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { expect, jest, test } from '@jest/globals';
 import { NEW_WALLET } from '#core/restore/notes/ledgers.ts';
 import { createNotes, openNotes, type RunNotes } from '#core/restore/notes/notes.ts';
-import { RpcUnavailable } from '#io/http/json-rpc-errors.ts';
+import { RpcRefused, RpcUnavailable } from '#io/http/json-rpc-errors.ts';
 import { serveTcp } from '#test/support/loopback.ts';
 import {
   build,
@@ -205,4 +205,35 @@ test('an import that has left something out is not reported as restored', async 
   const keys = { component: 'keys', source: {}, restoreIntoNode: async () => ({ missing: 'a subscription' }) };
   const fetched = jest.spyOn(getSetLedger('multichain'), 'fetched').mockReturnValue([keys as never]);
   expect(await apply(false).finally(() => fetched.mockRestore())).toMatchObject({ status: 'incomplete' });
+});
+
+test('a peer that refuses the config’s login ends the recovery before the stop', async () => {
+  const { commands } = createWorld();
+  const answer = world.answer.bind(world);
+  world.answer = (url, call) => {
+    if (new URL(url).port === String(PORTS.peer)) throw new RpcRefused('the peer', 401);
+    return answer(url, call);
+  };
+  world.startOldMaster('node');
+
+  await expect(commands.run({ timeoutSeconds: 0 })).rejects.toMatchObject({ name: 'RpcRefused' });
+  expect(world.isRunning).toBe(true);
+});
+
+test('the folder and the config files get their stored modes, but none that has the key is readable', async () => {
+  createWorld();
+  const own = { uid: process.getuid?.() ?? 0, gid: process.getgid?.() ?? 0 };
+  const access = { '.': { ...own, mode: 0o750 }, 'multichain.conf': { ...own, mode: 0o644 } };
+  const keys = { keys: [{ address: '', key: 'a-key' }], runtime: {}, files: { 'multichain.conf': CONF }, access };
+  const listModes = () => ['', 'multichain.conf'].map((name) => statSync(join(folder, name)).mode & 0o777);
+
+  await prepareFolder({ ctx, identity: undefined, notes: createNotes() }, folder, {
+    live: { node: ctx.config.nodes[0], ports: { secret: async () => 'old' } },
+    set: { manifest: { components: [] } },
+    keys,
+  } as never);
+  expect(listModes()).toEqual([0o750, 0o600]);
+
+  await releaseFolder(folder, keys);
+  expect(listModes()).toEqual([0o750, 0o644]);
 });
