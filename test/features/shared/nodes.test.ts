@@ -159,8 +159,10 @@ describe('choosing nodes', () => {
     expect(selectNamedOrEnabledNodes(two, 'synchronizer-2').map(({ name }) => name)).toEqual(['synchronizer-2']);
   });
 
-  test('a command asks for a node’s name if there are several, and suggests one for a typo', () => {
+  test('a command asks for a node’s name if there are several, and suggests none for a similar name', () => {
     expect(() => requireNamedOrOnlyNode(two, undefined)).toThrow(UnknownNode);
-    expect(() => requireNamedOrOnlyNode(two, 'synchronizr-2')).toThrow('synchronizr-2');
+    expect(() => requireNamedOrOnlyNode(two, 'synchronizer-3')).toThrow(
+      expect.objectContaining({ remedy: 'Check the name. The config has synchronizer-1, synchronizer-2.' }),
+    );
   });
 });

@@ -14,8 +14,7 @@ import { listVaultSubfolderNames } from '#vault/logs/manifests.ts';
 import { findNewestManifest } from '#vault/sets/newest.ts';
 import { UnknownNode } from '../../shared/config.ts';
 import { type Context, findConfiguredContext, type VaultContext } from '../../shared/context.ts';
-import { listNodeLogs } from '../../shared/inventory/known-backups.ts';
-import { isInConfig } from '../../shared/inventory/retired-nodes.ts';
+import { isInConfig, listScheduledLogs } from '../../shared/inventory/retired-nodes.ts';
 import { loadHooks } from '../../shared/ledger-table.ts';
 import { UsageError } from '../../shared/usage-error.ts';
 import type { RunnablePlan } from '../contracts/recovery.ts';
@@ -77,7 +76,7 @@ export async function resolveFormerNames<Ctx extends VaultContext, Request exten
 export async function resolveNamesOfPlan<Ctx extends VaultContext>(given: Ctx, plan: RunnablePlan): Promise<Ctx> {
   const ctx = findConfiguredContext(given);
   const planned = 'node' in plan ? [plan.node] : 'parts' in plan ? plan.parts.map(({ node }) => node) : [];
-  if (ctx?.config.network !== plan.network || planned.every((name) => isEnabled(ctx, name))) return given;
+  if (ctx?.config.network !== plan.network || planned.every((name) => isScheduled(ctx, name))) return given;
 
   const all = (await readUnlessVaultLost(ctx.openVault, () => listFormerBackups(ctx))) ?? [];
   // The name of an archive or a companion starts with that of its node.
@@ -96,8 +95,8 @@ export async function resolveNamesOfPlan<Ctx extends VaultContext>(given: Ctx, p
 const listNamedNodes = ({ node, lost, set }: NodeChoice): string[] =>
   [{ node }, { lost }, { set }].flatMap((choice) => listRequestedNodes(choice) ?? []);
 
-const isEnabled = ({ config }: Context, name: string): boolean =>
-  listNodeLogs(config.nodes.filter(({ enabled }) => enabled)).some((node) => node.name === name);
+const isScheduled = ({ config }: Context, name: string): boolean =>
+  listScheduledLogs(config).some((node) => node.name === name);
 
 const findNewestBackup = (vault: Vault, name: string, isChain: boolean): Promise<Backup | undefined> =>
   isChain ? findNewestChainManifest(vault, name) : findNewestManifest(vault, name);
@@ -106,7 +105,7 @@ const findNewestBackup = (vault: Vault, name: string, isChain: boolean): Promise
 async function listFormerBackups(ctx: Context): Promise<Backup[]> {
   const vault = await ctx.openVault();
   const [sets, chains] = await Promise.all([listVaultSubfolderNames(vault), listVaultSubfolderNames(vault, 'chain')]);
-  const names = [...new Set([...sets, ...chains])].filter((name) => !isEnabled(ctx, name));
+  const names = [...new Set([...sets, ...chains])].filter((name) => !isScheduled(ctx, name));
 
   const backups = await mapConcurrent(names, (name) => findNewestBackup(vault, name, chains.includes(name)));
   return backups
@@ -171,8 +170,8 @@ async function listCandidates(
   if (newest === undefined) return candidates;
 
   // A disabled entry with older backups is itself the former name.
-  if (asked.length > 0) return candidates.filter((each) => node.enabled || hasNewerBackup(each));
-  return node.enabled && !namesBackup(request) ? candidates.filter((each) => !hasNewerBackup(each)) : [];
+  if (asked.length > 0) return candidates.filter((each) => isScheduled(ctx, node.name) || hasNewerBackup(each));
+  return isScheduled(ctx, node.name) && !namesBackup(request) ? candidates.filter((each) => !hasNewerBackup(each)) : [];
 }
 
 const hasNewerBackup = ({ former, newest }: Renaming): boolean =>

@@ -104,7 +104,6 @@ function listImportSteps(job: Job): Step[] {
         if ((await readRestoredHead(datadir, plan)) !== undefined) return;
         await run.apply(plan, file, { ...(await buildRequest(run)), checksOnly: true });
         assertCreatable([join(datadir, WORK_FOLDER)]);
-        await findOwner(job, run);
       },
     },
     {

@@ -2,7 +2,8 @@ import { existsSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { Readable } from 'node:stream';
-import { catchLedgerholdError } from '#core/errors.ts';
+import { SecretMissing } from '#config/secrets.ts';
+import { catchLedgerholdError, type LedgerholdError } from '#core/errors.ts';
 import { cannotTell, DONE } from '#core/restore/steps.ts';
 import type { RunCondition, RunState } from '#features/restore/contracts/recovery.ts';
 import { assertCreatable } from '#features/restore/shared/node-access.ts';
@@ -10,6 +11,7 @@ import { hasPart, type WalletRecovery } from '#features/restore/steps/wallet.ts'
 import { TAR_BLOCK_BYTES } from '#io/compression/tar-header.ts';
 import { unpackTar } from '#io/compression/unpack.ts';
 import { RpcRefused } from '#io/http/json-rpc-errors.ts';
+import type { NodePorts } from '#protocols/contracts/fetched.ts';
 import {
   copyNodeConfigWithEndpoint,
   formatReplacedName,
@@ -17,7 +19,9 @@ import {
 } from '#protocols/multichain/fence/other-nodes.ts';
 import type { OtherNodeConfig } from '#protocols/multichain/fence/schema.ts';
 import { createWalletRpc } from '#protocols/multichain/rpc.ts';
+import type { MultiChainNode } from '#protocols/multichain/schema.ts';
 import { isEncrypted } from '#protocols/multichain/wallet-lock.ts';
+import { isNodeAbsent } from '#protocols/shared/answers.ts';
 import { requireOldNodeGone } from './conditions.ts';
 import { resolveRpcSettings } from './folder.ts';
 import { findDataFolder, type NewNode, openNode } from './node.ts';
@@ -32,7 +36,7 @@ export const withFirstChecks =
 
     return {
       ...own,
-      preconditions: [requireLogins(node), ...(folder === undefined ? [] : [requireOldNodeGone(node)])],
+      preconditions: [requireLogins(node), ...(folder === undefined ? [] : [requireGoneBeforeStop(node)])],
       verify: async (run) => {
         await own.verify(run);
         if (folder !== undefined) await assertFolderFillable(run, node, folder);
@@ -55,6 +59,20 @@ async function assertFolderFillable(run: RunState, node: NewNode, folder: string
 
 const RPC_TIMEOUT_MS = 5_000;
 
+/** Whatever runs at the node's own address may be the old node, which the stop will end. */
+function requireGoneBeforeStop(node: NewNode): RunCondition {
+  const gone = requireOldNodeGone(node);
+  const read: RunCondition['read'] = async (run) => {
+    const { node: config, ports } = node.connect(run);
+    const failure = await tryLogin(config, ports);
+    return failure instanceof SecretMissing || isNodeAbsent(failure) ? gone.read(run) : DONE;
+  };
+  return { ...gone, read };
+}
+
+const tryLogin = (config: MultiChainNode, ports: NodePorts): Promise<LedgerholdError | undefined> =>
+  catchLedgerholdError(createWalletRpc(config, ports, RPC_TIMEOUT_MS).then((rpc) => rpc.callOnce('getblockcount', [])));
+
 /** A node that is away or fails is no obstacle: the fence then asks a person. A wrong login would end the run. */
 const requireLogins = (node: NewNode): RunCondition => ({
   id: 'logins',
@@ -63,12 +81,8 @@ const requireLogins = (node: NewNode): RunCondition => ({
   read: async (run) => {
     const { node: config, ports } = node.connect(run);
     const { standby, replaces, peers = [], walletPassphrase } = config;
-    const tryLogin = (name: string, other: OtherNodeConfig) =>
-      catchLedgerholdError(
-        createWalletRpc(copyNodeConfigWithEndpoint(config, name, other), ports, RPC_TIMEOUT_MS).then((rpc) =>
-          rpc.callOnce('getblockcount', []),
-        ),
-      );
+    const tryOther = (name: string, other: OtherNodeConfig) =>
+      tryLogin(copyNodeConfigWithEndpoint(config, name, other), ports);
 
     await resolveRpcSettings({ node: config, ports });
     const isLocked = hasPart(node.set, 'state') && isEncrypted((await node.readKeys(run)).wallet);
@@ -77,9 +91,9 @@ const requireLogins = (node: NewNode): RunCondition => ({
     const isOther = (other: OtherNodeConfig | undefined): other is OtherNodeConfig =>
       other !== undefined && other.rpc !== config.rpc;
     const [ofReplaced, ...failures] = await Promise.all([
-      isOther(replaces) ? tryLogin(formatReplacedName(replaces), replaces) : undefined,
-      isOther(standby) ? tryLogin(formatStandbyName(config), standby) : undefined,
-      ...peers.map((peer) => tryLogin(`the peer at ${peer.rpc}`, peer)),
+      isOther(replaces) ? tryOther(formatReplacedName(replaces), replaces) : undefined,
+      isOther(standby) ? tryOther(formatStandbyName(config), standby) : undefined,
+      ...peers.map((peer) => tryOther(`the peer at ${peer.rpc}`, peer)),
     ]);
 
     const wrong = failures.find((failure) => failure?.kind === 'usage');

@@ -1,5 +1,5 @@
 import { randomUUID } from 'node:crypto';
-import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { chmodSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join, resolve } from 'node:path';
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
@@ -158,6 +158,8 @@ async function loseNode(): Promise<() => ReturnType<typeof cli>> {
   write('config/start.sh', '#!/bin/sh\n');
   write('config/nodekey', KEYS.own.text);
   startBesu(['--data-path=data', '--static-nodes-file=config/peers.json']);
+  chmodSync(at('config/start.sh'), 0o755);
+  chmodSync(at('config/peers.json'), 0o640);
   await cli('init', url);
   await cli('backup');
 
@@ -177,8 +179,8 @@ test('a mounted script comes back executable, and no copy of the key comes back 
 
   expect((await recover()).text).toContain('Import the blocks');
 
-  expect(statSync(at('config/start.sh')).mode & 0o777).toBe(0o700);
-  expect(statSync(at('config/peers.json')).mode & 0o777).toBe(0o600);
+  expect(statSync(at('config/start.sh')).mode & 0o777).toBe(0o755);
+  expect(statSync(at('config/peers.json')).mode & 0o777).toBe(0o640);
   expect(existsSync(at('config/nodekey'))).toBe(false);
 });
 

@@ -14,7 +14,9 @@ test('a renamed node in RDS comes back from its old backup, and is paused and ba
   const recovered = await stack.run('--node', 'acme-bank', '--set', 'latest');
 
   expect(recovered).toMatchObject({ code: 'RECOVERED', nodes: ['acme-bank'] });
-  const listActs = async (node: string) => [...new Set((await readRestoreLog(stack.vault, node)).map(({ act }) => act))];
+  const listActs = async (node: string) => [
+    ...new Set((await readRestoreLog(stack.vault, node)).map(({ act }) => act)),
+  ];
   expect(await listActs('acme-bank')).toEqual(expect.arrayContaining(['run', 'begun', 'restored', 'moved', 'ended']));
   expect(await listActs('bank')).toContain('restored');
   expect(await listActs('bank')).not.toContain('run');

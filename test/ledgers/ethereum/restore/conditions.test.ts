@@ -1,7 +1,7 @@
-import { RpcRefused } from '#io/http/json-rpc-errors.ts';
 import { existsSync, rmSync, writeFileSync } from 'node:fs';
 import { expect, test } from '@jest/globals';
 import { createNotes } from '#core/restore/notes/notes.ts';
+import { RpcRefused } from '#io/http/json-rpc-errors.ts';
 import { markRestored } from '#ledgers/ethereum/restore/datadir.ts';
 import type { Job } from '#ledgers/ethereum/restore/job.ts';
 import { checkNodeFiles, type NodeIdentity, putBackNodeFiles } from '#ledgers/ethereum/restore/node-files.ts';
@@ -162,20 +162,26 @@ test.each([
   ['running', 1, 'done'],
   ['halted', 1, 'done'],
   ['halted', 2, 'not-done'],
-] as const)('in a %s network, with %d of four validators refusing us, one-branch is %s', async (network, count, state) => {
-  await using world = new ChainWorld(network);
-  await world.importBlocks();
-  world.writeKey('own');
-  world.spare.isUp = true;
-  const job = await world.prepareJob();
-  const others = job.others?.map((node, at) =>
-    at < count ? { ...node, open: () => Promise.reject(new RpcRefused(node.name, 403)) } : node,
-  );
-  const run = { ctx: world.ctx, identity: undefined, notes: createNotes() };
-  const read = (id: string) => readGuard(listChainSteps({ ...job, others }), id, run);
+] as const)(
+  'in a %s network, with %d of four validators refusing us, one-branch is %s',
+  async (network, count, state) => {
+    await using world = new ChainWorld(network);
+    await world.importBlocks();
+    world.writeKey('own');
+    world.spare.isUp = true;
+    const job = await world.prepareJob();
+    const others = job.others?.map((node, at) =>
+      at < count ? { ...node, open: () => Promise.reject(new RpcRefused(node.name, 403)) } : node,
+    );
+    const run = { ctx: world.ctx, identity: undefined, notes: createNotes() };
+    const read = (id: string) => readGuard(listChainSteps({ ...job, others }), id, run);
 
-  expect([await read('one-branch'), await read('only-copy')]).toMatchObject([{ state }, { state }]);
+    expect([await read('one-branch'), await read('only-copy')]).toMatchObject([{ state }, { state }]);
 
-  world.spare.id = KEYS.own.id;
-  expect(await read('only-copy')).toMatchObject({ state: 'not-done', detail: expect.stringContaining('bank-3 runs') });
-});
+    world.spare.id = KEYS.own.id;
+    expect(await read('only-copy')).toMatchObject({
+      state: 'not-done',
+      detail: expect.stringContaining('bank-3 runs'),
+    });
+  },
+);

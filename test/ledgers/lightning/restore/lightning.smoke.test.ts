@@ -96,13 +96,16 @@ test('the folder and the secret come back with their modes', async () => {
 });
 
 // Only root can give a folder away.
-(process.getuid?.() === 0 ? test : test.skip)('a file that the folder’s owner cannot read holds the start', async () => {
-  world.copyOldDisk();
-  chmodSync(world.path('hsm_secret'), 0o600);
-  chownSync(folder, 4242, 4242);
+(process.getuid?.() === 0 ? test : test.skip)(
+  'a file that the folder’s owner cannot read holds the start',
+  async () => {
+    world.copyOldDisk();
+    chmodSync(world.path('hsm_secret'), 0o600);
+    chownSync(folder, 4242, 4242);
 
-  expect(await run()).toMatchObject({ step: { id: 'own-secret' }, detail: expect.stringContaining('hsm_secret') });
-});
+    expect(await run()).toMatchObject({ step: { id: 'own-secret' }, detail: expect.stringContaining('hsm_secret') });
+  },
+);
 
 test('a plugin that does not run here ends the recovery before the stop', async () => {
   world.copyOldDisk();
