@@ -69,7 +69,7 @@ test('a node that got its first name back is recovered from the newer backups of
 test.each([
   ['another identity', ['bank-1 PAR::one', 'bank-2 PAR::two'], { 'bank-2': {} }],
   ['no backup, and another address', ['bank-1 PAR::one'], { 'bank-2': {} }],
-  ['a twin', [...RENAMED, 'bank-2 PAR::one'], LIVE],
+  ['a twin', ['bank-1 PAR::one', 'bank-2 PAR::one', 'acme PAR::one'], LIVE],
 ])('a node with %s neither gets a retired node’s data nor is suggested', async (_, backups, configured) => {
   const error = await resolve(backups, configured, { set: 'bank-1/1' }).catch((failure: unknown) => failure);
 

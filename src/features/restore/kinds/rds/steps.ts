@@ -6,7 +6,7 @@ import { byHand, cannotTell, DONE, notDone, type StepCheck } from '#core/restore
 import { describeTarget } from '#core/restore/targets.ts';
 import { formatRdsAddress } from '#core/snapshots/snapshots.ts';
 import { loadConfig } from '#features/shared/config.ts';
-import { type Context, findConfiguredContext } from '#features/shared/context.ts';
+import { type Context, findConfiguredContext, getCurrentName } from '#features/shared/context.ts';
 import { isRunningInRds, toRdsComponent } from '#features/shared/databases/rds-database.ts';
 import { DatabaseUnseen } from '#features/shared/logins/database-access.ts';
 import { openPlanVault } from '#features/shared/vaults.ts';
@@ -217,7 +217,7 @@ async function compareNames(
     ctx,
   );
   const [other] = restored.flatMap(({ plan, component, id }) => {
-    const named = findRdsComponent(config, plan.node, component)?.id;
+    const named = findRdsComponent(config, getCurrentName(ctx, plan.node), component)?.id;
     return named === id ? [] : `the config names ${named ?? 'nothing'} for ${component}, not ${id}`;
   });
   return { busy: stack?.status.endsWith('_IN_PROGRESS') ? `${ctx.stack} is ${stack.status}` : undefined, other };
