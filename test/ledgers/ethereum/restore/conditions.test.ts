@@ -170,7 +170,7 @@ test.each([
     world.writeKey('own');
     world.spare.isUp = true;
     const job = await world.prepareJob();
-    const others = job.others?.map((node, at) =>
+    const others = (job.others ?? []).map((node, at) =>
       at < count ? { ...node, open: () => Promise.reject(new RpcRefused(node.name, 403)) } : node,
     );
     const run = { ctx: world.ctx, identity: undefined, notes: createNotes() };
