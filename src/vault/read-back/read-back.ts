@@ -5,6 +5,7 @@ import { countWaitingDays, formatUtcDay } from '#core/read-back/register.ts';
 import { isLossAccepted } from '#core/sets/accepted-loss.ts';
 import { getPublicKeyObjectKey } from '../layout/layout.ts';
 import { readVaultFormat } from '../logs/format.ts';
+import { findHeadSeq, HISTORY } from '../logs/manifest-log.ts';
 import { compareLog, getNodeLogs, isBehindOrForked } from '../members/compare-logs.ts';
 import { readEvidence, recordResults } from '../records/evidence.ts';
 import { readAcceptedLosses } from '../sets/accepted-losses.ts';
@@ -15,6 +16,7 @@ import { measureSets } from './load.ts';
 import { buildRegister } from './next-register.ts';
 import { attempt, type Pass, type ReadBackPorts, type ReadBackRequest } from './pass.ts';
 import { readUnit } from './read-unit.ts';
+import { listDamagedChainFiles, listDamagedSets } from './repair.ts';
 import { isListingDue, type SurveySource } from './survey.ts';
 import type { UnitSource } from './units.ts';
 import { findUnreadableBackup } from './unreadable.ts';
@@ -82,6 +84,31 @@ export async function readBackNode(ports: ReadBackPorts, request: ReadBackReques
     const next = await buildRegister(pass, source, due, queue.getTurns());
     await attempt(pass, 'first', () => log.update(() => next));
   }
+  return toReport(pass, await listNewDamage(pass));
+}
+
+export interface RepairRequest {
+  readonly node: string;
+  /** Also looks for missing and cut files that no record has. */
+  readonly searches: boolean;
+}
+
+/** Reads only the damaged backups of a node, whatever is left of the day's budget. Otherwise like `readBackNode`. */
+export async function repairNode(ports: ReadBackPorts, { node, searches }: RepairRequest): Promise<ReadBackReport> {
+  if (!(await isOwnVault(ports))) return NOTHING_READ;
+
+  const kind = (await findHeadSeq(ports.vault, HISTORY, node)) > 0 ? 'chain' : 'sets';
+  const pass = startPass(ports, { node, kind, bytesPerDay: Infinity });
+  const now = ports.clock.now();
+  const second = await findCopy(ports, pass.request);
+  if (second === undefined) return NOTHING_READ;
+
+  const source = { ...ports, node, second, evidence: await readEvidence(ports, node, now), now };
+  for (const unit of await (kind === 'chain' ? listDamagedChainFiles : listDamagedSets)(source, searches))
+    await attempt(pass, unit.role, () => readUnit(pass, unit));
+
+  const spent = { kind: 'bytes-read-back', bytes: pass.bytes } as const;
+  await recordResults({ ...ports, by: 'read-back' }, node, [...pass.results, spent]);
   return toReport(pass, await listNewDamage(pass));
 }
 

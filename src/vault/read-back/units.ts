@@ -49,12 +49,15 @@ const listRoles = ({ second }: UnitSource, seq: number): VaultRole[] =>
 export function toUnitIfDue(source: UnitSource, backup: TrackedBackup, role: VaultRole): ReadUnit | undefined {
   const { evidence, now } = source;
   const seq = backup.from;
-  const isDamaged = listDamage(evidence, { seq }, role).some(({ file }) => !isInRepository(file));
+  const unit = toSetUnit(source, seq, role);
   const isDue = mayHaveForgottenRead(evidence, seq, role)
     ? isRereadDue(backup.readMs, 'sets', now)
     : isReadDue(evidence, { seq }, role, now);
-  if (backup.storage === 'cold' || !(isDamaged || isDue)) return undefined;
+  return backup.storage !== 'cold' && (unit.isDamaged || isDue) ? unit : undefined;
+}
 
+export function toSetUnit(source: UnitSource, seq: number, role: VaultRole): ReadUnit {
+  const isDamaged = listDamage(source.evidence, { seq }, role).some(({ file }) => !isInRepository(file));
   const listFiles = async (from: Vault) => {
     const manifest = await readVerifiedManifest(source, SETS, seq);
     if (typeof manifest !== 'object') return undefined;

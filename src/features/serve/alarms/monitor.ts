@@ -20,6 +20,8 @@ export interface MonitorPorts {
   readonly recordFailure?: FailureRecorder;
   /** Runs the checks for the nodes that this machine serves. */
   readonly assess: () => Promise<Assessment>;
+  /** Puts back the damaged files that the other vault has. Resolves to true if it has tried. */
+  readonly repair?: (assessment: Assessment, signal: AbortSignal) => Promise<boolean>;
   /** Pings the dead man's switch. */
   readonly ping: (signal: AbortSignal) => Promise<void>;
 }
@@ -31,7 +33,11 @@ const LIVE_CHECK_IDS = new Set(CHECKS.filter(({ needs }) => needs === 'node').ma
 
 /** Runs the checks, and raises and clears alarms so that they match the findings. */
 export async function refreshAlarms(ports: MonitorPorts, signal: AbortSignal): Promise<Assessment> {
-  const { alarms, assess, pause } = ports;
+  const { alarms, pause } = ports;
+  const assess = async () => {
+    const found = await ports.assess();
+    return (await ports.repair?.(found, signal)) === true ? ports.assess() : found;
+  };
   const listUnconfirmed = ({ findings }: Assessment) =>
     findings.filter(
       ({ id, level, alarm = '', subject }) =>

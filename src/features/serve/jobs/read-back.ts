@@ -6,7 +6,15 @@ import { VaultUnavailable } from '#core/vault.ts';
 import { withHangingDiskGuard } from '#local/disk/hanging-disk.ts';
 import { readVaultFormat } from '#vault/logs/format.ts';
 import { resolveTrustedKeys } from '#vault/logs/trust.ts';
-import { type ReadBackReport, type ReadBackRequest, readBackNode, toFailedReport } from '#vault/read-back/read-back.ts';
+import {
+  type ReadBackPorts,
+  type ReadBackReport,
+  type ReadBackRequest,
+  type RepairRequest,
+  readBackNode,
+  repairNode,
+  toFailedReport,
+} from '#vault/read-back/read-back.ts';
 import { getNodeOutlook } from '../../backup/outlook.ts';
 import { BackupDamaged } from '../../prune/outcome.ts';
 import { openSigner, selectNamedOrEnabledNodes } from '../../shared/config.ts';
@@ -43,7 +51,7 @@ export async function readBackStoredNode(
 ): Promise<boolean> {
   const { node } = subject;
   const bytesPerDay = ctx.config.readBack?.perDay ?? DEFAULT_READ_BACK_BYTES_PER_DAY;
-  const reading = readBothVaults(ctx, { ...subject, bytesPerDay }, signal);
+  const reading = readBothVaults(ctx, node, (ports) => readBackNode(ports, { ...subject, bytesPerDay }), signal);
   const { whole, bytes, repaired, damaged, failure } = await reading.catch((error) => toFailedReport(error, signal));
 
   if (whole > 0 && damaged.length === 0)
@@ -55,9 +63,26 @@ export async function readBackStoredNode(
   return whole > 0 || damaged.length > 0;
 }
 
+/** Puts back a node's damaged files from the other vault, and logs them. The checks report what stays damaged. */
+export async function repairStoredNode(
+  ctx: ServeContext,
+  request: RepairRequest,
+  signal: AbortSignal,
+): Promise<ReadBackReport> {
+  const { node } = request;
+  const repairing = readBothVaults(ctx, node, (ports) => repairNode(ports, request), signal);
+  const report = await repairing.catch((error) => toFailedReport(error, signal));
+
+  const { repaired, failure } = report;
+  for (const line of repaired) logWarning(ctx, `${node}: damaged: ${line}`);
+  if (failure !== undefined) logWarning(ctx, `${node}: not repaired: ${failure.message}. ${failure.remedy}`);
+  return report;
+}
+
 async function readBothVaults(
   ctx: ServeContext,
-  request: ReadBackRequest,
+  node: string,
+  readNode: (ports: ReadBackPorts) => Promise<ReadBackReport>,
   signal: AbortSignal,
 ): Promise<ReadBackReport> {
   const { vault, clock, config, path } = ctx;
@@ -65,18 +90,18 @@ async function readBothVaults(
   const signer = await openSigner(ctx);
   const trust = await resolveTrustedKeys(vault, await readConfigPublicKeys(ctx, signer));
   const janitor = await openJanitor(config.vault, ctx);
-  const repositories = openRepositoryReader({ ...ctx, signal }, config, vault, request.node, true);
+  const repositories = openRepositoryReader({ ...ctx, signal }, config, vault, node, true);
   const limited = withBackgroundRateLimit(ctx, vault, signal);
   const ports = { vault: limited, janitor, repositories, network: config.network, trust, signer, clock, signal };
   const { secondVault } = config;
-  if (secondVault === undefined) return readBackNode(ports, request);
+  if (secondVault === undefined) return readNode(ports);
   const second = { vault: withBackgroundRateLimit(ctx, await openVault(secondVault, ctx), signal) };
   // This machine should not have permission to delete from a second bucket.
-  if (secondVault.folder === undefined) return readBackNode({ ...ports, second }, request);
+  if (secondVault.folder === undefined) return readNode({ ...ports, second });
   const folder = { ...second, janitor: await openJanitor(secondVault, ctx) };
-  const read = (signal: AbortSignal) => readBackNode({ ...ports, second: folder, signal }, request);
+  const read = (signal: AbortSignal) => readNode({ ...ports, second: folder, signal });
   return withHangingDiskGuard(path(secondVault.folder), signal, read).catch(async (failure: unknown) => {
     if (!(failure instanceof VaultUnavailable)) throw failure;
-    return { ...(await readBackNode(ports, request)), failure };
+    return { ...(await readNode(ports)), failure };
   });
 }
