@@ -39,7 +39,7 @@ export const createBucketEmptiedFault = ({ url }: BucketInfo): MemberFault => ({
 
 export const createWrongRegionFault = ({ bucket, region }: BucketInfo, detail: string): MemberFault => ({
   name: 'ANOTHER_REGION',
-  message: `${bucket} is not in ${region}: ${detail}`,
+  message: `the bucket ${bucket} is not in ${region}: ${detail}`,
   remedy: 'Register it with its actual Region.',
 });
 

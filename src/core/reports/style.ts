@@ -69,7 +69,7 @@ td ul { margin: 2px 0 0; font-size: .93em; }
 @media print {
   body { background: none; font-size: 9pt; }
   main { max-width: none; margin: 0; padding: 12px 0 0; }
-  tr, pre, dl, li, .verdict, .criterion { break-inside: avoid; }
-  h2, details, .criterion, thead { break-after: avoid; }
+  tr, pre, dl, li, details, .verdict, .criterion { break-inside: avoid; }
+  h2, summary, details, .criterion, thead { break-after: avoid; }
 }
 `;

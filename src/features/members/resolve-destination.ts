@@ -118,7 +118,7 @@ function assertBucketAllowed(
     normalizeServerUrl(endpointUrl ?? env['AWS_ENDPOINT_URL_S3'] ?? env['AWS_ENDPOINT_URL'] ?? '') ?? 'AWS';
   for (const { s3 } of [config.vault, config.secondVault ?? {}]) {
     if (s3?.bucket !== bucket || resolveS3EndpointOrAws(s3.endpoint) !== resolveS3EndpointOrAws(endpoint)) continue;
-    throw new UsageError(`${bucket} is a vault's own bucket`, 'Name a bucket that belongs to the member.');
+    throw new UsageError(`the bucket ${bucket} is a vault's own bucket`, 'Name a bucket that belongs to the member.');
   }
   const partition = getOperatorPartition(config);
   if (endpoint !== undefined || getRegionPartition(region) === partition) return;

@@ -88,14 +88,14 @@ const toUnlistedVersionsFinding = (bucket: string): CheckFinding =>
 const toWrongOwnerFinding = (bucket: string, account: string): CheckFinding =>
   toFailFinding(
     'BUCKET_FOREIGN',
-    `${bucket} exists, but does not belong to account ${account}`,
+    `the bucket ${bucket} exists, but does not belong to account ${account}`,
     'Do not write to it. Correct the name of the bucket (the stack’s output `Vault`), or `account`. If both are right, somebody else has taken the name.',
   );
 
 /** Checks that the bucket is versioned. If not, it fails for a deployment on AWS, which needs it, and else warns. */
 function checkVersioning(bucket: string, isVersioned: boolean, isDeployedOnAws: boolean): CheckFinding {
   if (isVersioned) return toOkFinding(`${bucket} keeps versions of removed objects`);
-  const text = `${bucket} keeps no versions: removed objects are lost`;
+  const text = `the bucket ${bucket} keeps no versions: removed objects are lost`;
   const remedy = `Run \`aws s3api put-bucket-versioning --bucket ${bucket} --versioning-configuration Status=Enabled\`.`;
   return isDeployedOnAws
     ? toFailFinding('VERSIONING_OFF', text, remedy)
@@ -108,7 +108,7 @@ function checkObjectLock(bucket: string, hasObjectLock: boolean, isDeployedOnAws
   return [
     toFailFinding(
       'OBJECT_LOCK_MISSING',
-      `${bucket} has no Object Lock, but \`aws\` in the config needs it: no deployed step can write`,
+      `the bucket ${bucket} has no Object Lock, but \`aws\` in the config needs it: no deployed step can write`,
       'Check that this is the bucket in the stack’s output `Vault`. If so, turn on versioning, then Object Lock (`aws s3api put-object-lock-configuration`).',
     ),
   ];

@@ -27,14 +27,14 @@ function renderBlocks(markdown: string): ComponentChildren {
     if (heading !== undefined) return <h2 key={n}>{heading}</h2>;
     if (table !== undefined) return renderTable(table);
     if (list === undefined) return <p key={n}>{renderInline(paragraph)}</p>;
-    const List = list.startsWith('-') ? 'ul' : 'ol';
-    const items = list.split(/^(?:-|\d+\.) /m).slice(1);
+    const texts = list.split(/^(?:-|\d+\.) /m).slice(1);
+    const items = texts.map((text) => <li key={text}>{renderBlocks(text.replace(/^ {2,3}/gm, ''))}</li>);
+    if (list.startsWith('-')) return <ul key={n}>{items}</ul>;
+    // An empty line divides a list, whose numbers go on.
     return (
-      <List key={n}>
-        {items.map((item) => (
-          <li key={item}>{renderBlocks(item.replace(/^ {2,3}/gm, ''))}</li>
-        ))}
-      </List>
+      <ol key={n} start={Number.parseInt(list, 10)}>
+        {items}
+      </ol>
     );
   });
 }

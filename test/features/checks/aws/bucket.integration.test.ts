@@ -56,7 +56,7 @@ test('the S3 bucket checks are skipped for a vault in a local folder', async () 
 test('a bucket in another account than configured is reported, and never written to', async () => {
   const findings = await found(configOf("account: '222222222222'"));
   expect(findings).toMatchObject([
-    { level: 'fail', text: 'backups exists, but does not belong to account 222222222222' },
+    { level: 'fail', text: 'the bucket backups exists, but does not belong to account 222222222222' },
   ]);
   expect(findings[0]?.remedy).toContain('Do not write to it');
   expect(new Set(s3.log.map(({ operation }) => operation))).toEqual(new Set(['HeadBucket']));
@@ -64,7 +64,7 @@ test('a bucket in another account than configured is reported, and never written
 
 test('the bucket check fails if the bucket belongs to a different AWS account than the deployment', async () => {
   expect(await listMessages(configOf('', deployed('222222222222')))).toEqual([
-    'fail backups exists, but does not belong to account 222222222222',
+    'fail the bucket backups exists, but does not belong to account 222222222222',
   ]);
 });
 
@@ -94,17 +94,21 @@ test.each(['Suspended', undefined] as const)(
     const findings = await found(configOf('', deployed(OURS)));
     expect(findings).toMatchObject([
       { level: 'ok' },
-      { level: 'fail', text: 'backups keeps no versions: removed objects are lost' },
+      { level: 'fail', text: 'the bucket backups keeps no versions: removed objects are lost' },
       { level: 'fail', text: expect.stringContaining('has no Object Lock') },
     ]);
     expect(findings[1]?.remedy).toContain('put-bucket-versioning --bucket backups');
-    expect(await listMessages(configOf(''))).toContain('warn backups keeps no versions: removed objects are lost');
+    expect(await listMessages(configOf(''))).toContain(
+      'warn the bucket backups keeps no versions: removed objects are lost',
+    );
   },
 );
 
 test('a bucket on an S3 server without versioning support gets a warning', async () => {
   s3.plan('GetBucketVersioning', { status: 501, code: 'NotImplemented' }, 5);
-  expect(await listMessages(configOf(''))).toEqual(['warn backups keeps no versions: removed objects are lost']);
+  expect(await listMessages(configOf(''))).toEqual([
+    'warn the bucket backups keeps no versions: removed objects are lost',
+  ]);
 });
 
 test('`doctor` fails a bucket without Object Lock only if the AWS deployment is configured to use it', async () => {
