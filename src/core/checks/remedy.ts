@@ -120,9 +120,9 @@ const NEEDS_CONFIG = 'That needs the config: a member asks the network’s opera
 
 /**
  * A stored error is unsigned, so only plain and single-quoted words make a command: nothing else can run when it is pasted.
- * `serve` is a service, which a remedy only mentions.
+ * `serve` is a service, which a remedy only mentions. A command to run "with the config" must not get the reader's vault.
  */
-const COMMAND = /`ledgerhold (?!serve`)((?:[\w ./:=@,+~-]|'[ -&(-_a-~]*')+)`/;
+const COMMAND = /`ledgerhold (?!serve`)((?:[\w ./:=@,+~-]|'[ -&(-_a-~]*')+)`(?! with the config)/;
 
 /** A command that names its own config or vault, or needs none. */
 const IS_COMPLETE = /^(?:member|demo|init(?! --page| --retained))\b|(?:^| )--(?:config|stack|vault)\b/;

@@ -19,6 +19,12 @@ export const Damage = z.strictObject({
 });
 export type Damage = z.infer<typeof Damage>;
 
+/** What a long-running reader adds to its vault, so that it does not forget the damage that it cannot record. */
+export interface DamageMemory {
+  /** By node. */
+  readonly unrecordedDamage?: Map<string, readonly Damage[]>;
+}
+
 /** Errors that show damage to the stored bytes. A store that fails, or a reader that gives up, shows nothing. */
 export const DAMAGE_ERRORS: readonly string[] = ['ArtifactDamaged', 'AgeDamaged', 'EnvelopeDamaged', 'NoSuchKey'];
 

@@ -331,5 +331,10 @@ async function readRecoveryOrUnknown(
   });
   const failure = findings.find(({ error }) => error !== undefined);
   if (failure !== undefined) return toUnknown(failure.text);
-  return inspector.readRecovery(node).catch((error: unknown) => toUnknown(getErrorMessage(error)));
+
+  const hasGoneBack = results.some(
+    (result) => result.subject === node.name && result.findings.some(({ problem }) => problem === 'NODE_WENT_BACK'),
+  );
+  const recovery = hasGoneBack ? inspector.readRecoveryBeforeFall(node) : inspector.readRecovery(node);
+  return recovery.catch((error: unknown) => toUnknown(getErrorMessage(error)));
 }

@@ -1,7 +1,9 @@
 import { tryRead } from '#core/errors.ts';
+import type { DamageMemory } from '#core/evidence/record.ts';
 import { formatSetId } from '#core/names.ts';
 import { formatBytes } from '#core/text/format-bytes.ts';
 import { formatCount } from '#core/text/format-count.ts';
+import type { Vault } from '#core/vault.ts';
 import type { NodeBackup } from '../backup/back-up-node.ts';
 import { setChainSchedule } from '../backup/chain/schedules.ts';
 import { backUpAfterMakingRoom } from '../prune/make-room.ts';
@@ -56,14 +58,21 @@ async function backUp(ctx: Context, node: string): Promise<OutcomeJson> {
 const createVerifyTask = (ctx: VaultContext, { backup }: { readonly backup?: string | undefined }): JobRequest => ({
   title: `Verify ${backup ?? 'the newest backups'}`,
   async run(caller) {
+    const scope = (await hasUnrecordedChainDamage(ctx)) ? 'all' : 'newest';
     // Without the checkpoint, because the page says that the bytes were read at this time.
-    const request = { sets: backup === undefined ? 'newest' : [backup], mode: 'bytes', checkpoint: false } as const;
+    const request = { sets: backup === undefined ? scope : [backup], mode: 'bytes', checkpoint: false } as const;
     const result = await verifyBackups({ ...ctx, ...caller }, request);
     if (result.recorded?.isRecorded === false)
-      caller.report({ type: 'warning', message: `The views do not show this result: ${result.recorded.why}` });
+      caller.report({ type: 'warning', message: `This result is not recorded: ${result.recorded.why}` });
     return describeVerification(result);
   },
 });
+
+/** Only a read of the file ends its damage, and an older file of a chain has no page with a button of its own. */
+async function hasUnrecordedChainDamage(ctx: VaultContext): Promise<boolean> {
+  const { unrecordedDamage }: Vault & DamageMemory = await ctx.openVault();
+  return [...(unrecordedDamage?.values() ?? [])].flat().some(({ seq }) => seq === undefined);
+}
 
 export function describeVerification({ report }: VerifyResult): OutcomeJson {
   const { status, sets, chains, members, findings } = report;

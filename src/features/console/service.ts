@@ -190,12 +190,15 @@ const FIELD_LABELS: ReadonlyMap<string, string> = new Map([
   ['region', 'the Region'],
   ['kmsKey', 'the KMS key'],
   ['reason', 'the reason'],
+  ['seq', 'the backup’s number'],
   ['from', 'the date “From”'],
   ['to', 'the date “To”'],
 ]);
 
 function parseRequest<Schema extends z.ZodType>(schema: Schema, request: unknown): z.infer<Schema> {
-  const parsed = schema.safeParse(request);
+  const parsed = schema.safeParse(request, {
+    error: (issue) => (issue.code === 'invalid_type' && issue.expected === 'number' ? 'write a number' : undefined),
+  });
   if (parsed.success) return parsed.data;
   const [issue] = parsed.error.issues;
   const field = issue?.path.length ? String(issue.path.at(-1)) : 'the request';

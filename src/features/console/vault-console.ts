@@ -1,9 +1,12 @@
 import { pathToFileURL } from 'node:url';
-import { VaultUnavailable } from '#core/vault.ts';
+import type { DamageMemory } from '#core/evidence/record.ts';
+import { isSameVault, type Vault, VaultUnavailable } from '#core/vault.ts';
 import { mapConcurrent } from '#io/async/map-concurrent.ts';
 import { CheckTimedOut, withTimeLimit } from '#io/async/time-limit.ts';
+import { forwardVault } from '#vault/access/forward.ts';
 import { withRequestLimit } from '#vault/access/request-limit.ts';
 import { resolveTrustedKeys } from '#vault/logs/trust.ts';
+import { listFailedTests } from '#vault/sets/failed-tests.ts';
 import { readRunbook } from '../shared/advice/runbook.ts';
 import { detectSetup } from '../shared/advice/setup.ts';
 import { createContext, type VaultContext } from '../shared/context.ts';
@@ -28,10 +31,11 @@ import { readChain, readHistoryDownload } from './views/chain.ts';
 import { createDaysReader } from './views/days.ts';
 import { readFailures } from './views/failures.ts';
 import { readMembersView } from './views/members.ts';
-import { createOverviewReader } from './views/overview.ts';
+import { type Assess, createOverviewChecks, readOverview } from './views/overview.ts';
 import { readRecovery, readRecoverySteps } from './views/recovery.ts';
 import { readReport } from './views/report.ts';
 import { readTrend } from './views/trend.ts';
+import { createVerdictWatch, isSeenDamage } from './views/verdict-watch.ts';
 
 /** How long a view is reused while no run starts or ends. Requests to a bucket cost money. */
 const MAX_AGE_MS = { folder: POLL_MS.idle, bucket: 60_000 };
@@ -46,7 +50,8 @@ export interface VaultConsoleOptions extends ConsoleOptions {
 }
 
 /** Opens the console of a vault. An unreachable vault is no error: the page shows it. */
-export async function openVaultConsole(ctx: VaultContext, options: VaultConsoleOptions): Promise<ConsoleService> {
+export async function openVaultConsole(base: VaultContext, options: VaultConsoleOptions): Promise<ConsoleService> {
+  const ctx = await withDamageMemory(base);
   const loaded = ctx.access.vault === undefined ? ctx.findConfig() : undefined;
   const configured = loaded && createContext(ctx, loaded, ctx.access);
   const vault = withRequestLimit(await ctx.openVault());
@@ -61,6 +66,18 @@ export async function openVaultConsole(ctx: VaultContext, options: VaultConsoleO
     secrets,
     actions,
   }));
+}
+
+/** Every view then shows the damage that an action has found, also if the vault takes no record of it. */
+async function withDamageMemory(ctx: VaultContext): Promise<VaultContext> {
+  const unrecordedDamage = new Map();
+  const addMemory = (vault: Vault): Vault & DamageMemory => ({ ...forwardVault(vault), unrecordedDamage });
+  const first = addMemory(await ctx.openVault());
+  return {
+    ...ctx,
+    openVault: async () => first,
+    watchVault: (vault) => (isSameVault(vault, first) ? addMemory(vault) : vault),
+  };
 }
 
 function createVaultSource(
@@ -99,11 +116,31 @@ function createVaultSource(
     const reuse = { version: String(getPollMs([])), failureMs: POLL_MS.idle };
     return cache.read('activity', { ...reuse, maxAgeMs: ({ nodes }) => getPollMs(nodes) }, readActivityInTime);
   };
+  const verdict = createVerdictWatch();
+  const readVersion = async () => {
+    const { fault, nodes, marks } = await readSharedActivity();
+    const runs = nodes.map(({ name, newest, lastFailure }) => [name, newest, lastFailure?.at]);
+    return JSON.stringify([fault, runs, marks, verdict.countChanges()]);
+  };
+  const assess: Assess = async (isPartial) => {
+    // An action and "Read again" empty the cache, and with it the answers of the nodes.
+    const checks = await cache.read('checks', { maxAgeMs: Infinity }, async () => createOverviewChecks(ctx, isOffline));
+    return checks(isPartial);
+  };
+  const listSeenDamage: VaultReader['listSeenDamage'] = async () => {
+    if (!verdict.hasDamage()) return [];
+    const reuse = { version: await readVersion(), maxAgeMs: MAX_AGE_MS[store] };
+    return (await cache.read('damage', reuse, () => assess(true))).findings.filter(isSeenDamage);
+  };
   const withReader =
     <Query, Data>(read: (reader: VaultReader, query: Query) => Promise<Data>) =>
     async (query: Query) => {
       const { nodes, trust } = await readSharedActivity();
-      return read({ ctx, configured, vault, trust, nodes }, query);
+      const readFailedTests: VaultReader['listFailedTests'] = async (node, from) => {
+        const reuse = { version: await readVersion(), maxAgeMs: Infinity };
+        return cache.read(`failed tests ${node} ${from}`, reuse, () => listFailedTests(vault, node, trust, from));
+      };
+      return read({ ctx, configured, vault, trust, nodes, listSeenDamage, listFailedTests: readFailedTests }, query);
     };
 
   return {
@@ -121,16 +158,16 @@ function createVaultSource(
         return { ...common, network: configuredNetwork, fault: toVaultFault(error), ...lastKnown };
       }
     },
-    async readVersion() {
-      const { fault, nodes, marks } = await readSharedActivity();
-      const runs = nodes.map(({ name, newest, lastFailure }) => [name, newest, lastFailure?.at]);
-      return JSON.stringify([fault, runs, marks]);
-    },
+    readVersion,
     renderAdvice: createAdviceRenderer(setup),
     maxAgeMs: MAX_AGE_MS[store],
     firstView: 'overview',
     views: {
-      overview: withReader(createOverviewReader(ctx, isOffline)),
+      overview: withReader(async (reader, query) => {
+        const overview = await readOverview(reader, query, assess);
+        if (!overview.isPartial) verdict.note(overview.assessment, reader.nodes);
+        return overview;
+      }),
       days: withReader(createDaysReader()),
       backups: withReader(readBackups),
       backup: withReader(readBackup),

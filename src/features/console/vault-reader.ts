@@ -1,5 +1,7 @@
 import { listChainCompanionNodes } from '#config/chain/payloads.ts';
 import type { AnyNode } from '#config/nodes.ts';
+import type { HealthFinding } from '#core/checks/findings.ts';
+import type { CopyDrillRecord } from '#core/sets/drill.ts';
 import type { Vault } from '#core/vault.ts';
 import type { Document } from '#vault/logs/documents.ts';
 import { checkTrustedSignature, type Trust } from '#vault/logs/trust.ts';
@@ -14,6 +16,10 @@ export interface VaultReader {
   readonly vault: Vault;
   readonly trust: Trust;
   readonly nodes: readonly NodeActivityJson[];
+  /** The missing and cut files that the checks see. Makes no request unless the Overview has shown some. */
+  readonly listSeenDamage: () => Promise<readonly HealthFinding[]>;
+  /** As `listFailedTests`, but read only once for each state of the vault. */
+  readonly listFailedTests: (node: string, from: number) => Promise<readonly CopyDrillRecord[]>;
 }
 
 export const listConfiguredNodes = (configured: Context | undefined): AnyNode[] =>

@@ -1,7 +1,8 @@
+import type { DamageMemory } from '#core/evidence/record.ts';
 import type { Vault } from '#core/vault.ts';
 
 /** A plain object that passes every call on to `vault`. Spread it to replace some of them. */
-export const forwardVault = (vault: Vault): Vault => ({
+export const forwardVault = (vault: Vault & DamageMemory): Vault & DamageMemory => ({
   url: vault.url,
   ...(vault.server !== undefined && { server: vault.server }),
   ...(vault.isCached && { isCached: true }),
@@ -15,4 +16,5 @@ export const forwardVault = (vault: Vault): Vault => ({
   ...(vault.versions && { versions: vault.versions }),
   ...(vault.describeExpiringCredentials && { describeExpiringCredentials: vault.describeExpiringCredentials }),
   ...(vault.onFileCheck && { onFileCheck: vault.onFileCheck }),
+  ...(vault.unrecordedDamage && { unrecordedDamage: vault.unrecordedDamage }),
 });

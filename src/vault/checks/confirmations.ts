@@ -9,7 +9,9 @@ import {
 import type { Recovery } from '#core/checks/findings.ts';
 import { type Confirmation } from '#core/checks/findings.ts';
 import { toRestoreResults } from '#core/evidence/drill-results.ts';
+import { listOpenFaults } from '#core/evidence/open-faults.ts';
 import { STALE_SECONDS } from '#core/evidence/queries.ts';
+import { NO_EVIDENCE } from '#core/evidence/record.ts';
 import { getKindOfArtifact, listData } from '#core/kinds/kinds.ts';
 import { formatSetId, parseSetSeq } from '#core/names.ts';
 import { isAbsentIdentitiesArtifact } from '#core/sets/absent-identities.ts';
@@ -82,6 +84,24 @@ export function addConfirmations(
     ...(copied && { copied }),
     restoreTested,
     ...(keyConfirmed && { keyConfirmed }),
+  };
+}
+
+/** Adds a failed test that rules out no backup, as when the node has not started. No earlier pass speaks against it. */
+export function addFailedTest(recovery: Recovery, drill: CopyDrillRecord | undefined, now: Date): Recovery {
+  const { node, restorable, backup, restoreTested } = recovery;
+  if (drill?.outcome !== 'failed' || restoreTested?.state === 'bad') return recovery;
+
+  // A real restore counts as a test, but writes no record of one.
+  const isLater = ({ endedAt }: CopyDrillRecord) => Date.parse(restoreTested?.at ?? '') > Date.parse(endedAt);
+  if (listOpenFaults([drill], 'unloadable', { kind: 'loaded', covers: isLater }).length === 0) return recovery;
+
+  const restores = [{ seq: parseSetSeq(drill.set), failure: drill.outcome, at: drill.endedAt }];
+  const isInDoubt = restorable === 'yes' && backup === drill.set;
+  return {
+    ...recovery,
+    ...(isInDoubt && { restorable: 'unknown', reason: `${backup} failed its restore test` }),
+    restoreTested: judgeRestore({ ...NO_EVIDENCE, restores }, node, now, Infinity),
   };
 }
 

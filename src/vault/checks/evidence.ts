@@ -44,7 +44,7 @@ export const damageCheck: VaultCheck = {
   alarm: 'SET_DAMAGED',
   run: async (node, inspector) => {
     const evidence = await inspector.readEvidence(node);
-    const { damage, unreadable } = evidence;
+    const { damage, unreadable, unrecorded = [] } = evidence;
     const statements =
       damage.length === 0 ? [] : await readAcceptedLosses(inspector.vault, node.name, await inspector.readTrust());
     const accepted = await selectInForce(inspector.vault, statements, evidence);
@@ -55,7 +55,7 @@ export const damageCheck: VaultCheck = {
     const byBackup = Map.groupBy(current, ({ vault, seq, file }) => `${vault} ${seq ?? file}`);
     const found = [...byBackup.values()].flatMap((files) => files.slice(0, 1)).slice(-MAX_DAMAGES_SHOWN);
     return [
-      ...found.map((each) => toDamageFinding(node, each)),
+      ...found.map((each) => toDamageFinding(node, each, unrecorded.includes(each.file))),
       ...(unreadable === undefined ? [] : [toUnreadableFinding(unreadable)]),
     ];
   },
@@ -68,14 +68,23 @@ function adviseGivingUp({ name, isRetired }: CheckedNode, { vault, seq }: Damage
   return ` If there is none, ${vault === 'first' ? 'take a newer backup and ' : ''}run \`ledgerhold prune --damaged\`.`;
 }
 
-function toDamageFinding(checked: CheckedNode, damage: Damage): CheckFinding {
+function adviseOnDamage(node: CheckedNode, damage: Damage, isUnrecorded: boolean): string {
+  // Only a verification with the config is recorded, so no other ends recorded damage.
+  const hasConfig = node.schedule !== undefined || node.isRetired === true;
+  const command = `run \`ledgerhold verify --all${hasConfig ? '' : ' --config FILE'}\``;
+  const verify = isUnrecorded ? 'verify the backup again in this console' : command;
+  if (isBlockDamage(damage.file))
+    return `Check that the genesis is the one that the nodes run with, and ${verify}. If that fails again, export the chain from another node under another name.`;
+
+  const otherwise = isUnrecorded ? '' : adviseGivingUp(node, damage);
+  return `Put the file back from another copy of the ${isInRepository(damage.file) ? 'repository' : 'vault'}, and ${verify}.${otherwise}`;
+}
+
+function toDamageFinding(checked: CheckedNode, damage: Damage, isUnrecorded: boolean): CheckFinding {
   const node = checked.name;
   const { vault, seq, file, text } = damage;
   const what = `${seq === undefined ? node : formatSetId(node, seq)} is damaged${vault === 'first' ? '' : ' in the second vault'}`;
-  const otherwise = adviseGivingUp(checked, damage);
-  const remedy = isBlockDamage(file)
-    ? 'Check that the genesis is the one that the nodes run with, and run `ledgerhold verify --all`. If that fails again, export the chain from another node under another name.'
-    : `Put the file back from another copy of the ${isInRepository(file) ? 'repository' : 'vault'}, and run \`ledgerhold verify --all\`.${otherwise}`;
+  const remedy = adviseOnDamage(checked, damage, isUnrecorded);
   const finding = { ...toFailFinding('FILE_DAMAGED', `${what}: ${text}`, remedy), occurrence: `${vault} ${file}` };
 
   // A chain's file belongs to no single backup.

@@ -17,13 +17,14 @@ import { readCopyDrillsNewestFirst } from '../copies/copy-drills.ts';
 import { listKeyFingerprints, resolveTrustedKeys } from '../logs/trust.ts';
 import { type ReadCoverage, readCoverage } from '../read-back/coverage.ts';
 import { readEvidence, type StoredEvidence } from '../records/evidence.ts';
+import { findSeqBeforeFall } from '../sets/before-fall.ts';
 import { CHECKED_ELSEWHERE } from '../sets/catalogue.ts';
 import { readDecidingDrill, type StoredDrill } from '../sets/drills.ts';
 import { findNewestAttemptSinceSlot, type NewestAttempt } from '../sets/newest-attempt.ts';
 import { omitOlderFailures } from '../sets/older-tests.ts';
 import type { SetStatus } from '../sets/status.ts';
 import { readChainBackups } from './chain.ts';
-import { addConfirmations, addDrill } from './confirmations.ts';
+import { addConfirmations, addDrill, addFailedTest } from './confirmations.ts';
 import { countAnswersAfterRecovery } from './counterparties.ts';
 import { createSourceComparison, listReaderInvariants, type SourceSet } from './fit.ts';
 import { addMissingGenerations, checkLiveGenerations, readRelatedCaptures } from './generations.ts';
@@ -65,6 +66,8 @@ export interface Inspector extends InspectorPorts {
   readRelatedCaptures(node: CheckedNode, set: SetStatus): Promise<ObservedCapture[]>;
   /** Can the node be restored now, and how much would be lost? */
   readRecovery(node: CheckedNode): Promise<Recovery>;
+  /** The same for a node that has gone back: it answers for the last backup from before, if that is usable. */
+  readRecoveryBeforeFall(node: CheckedNode): Promise<Recovery>;
 }
 
 /** A check of one node that needs no config, so that the watchdog on AWS runs it too. */
@@ -193,28 +196,57 @@ export function createInspector(nodes: readonly CheckedNode[], given: VaultCheck
         ...known,
       });
     }),
-    readRecovery: async (node) => {
+    readRecovery: async (node) => describeRecovery(node, await omitBackupsTooFarApart(node, inspector), inspector),
+    readRecoveryBeforeFall: async (node) => {
       const backups = await omitBackupsTooFarApart(node, inspector);
-      const sources = nodes.filter(({ name }) => backups.fitting?.sourceNodes.includes(name));
-      const sourceSchedules = await Promise.all(sources.map(readSchedule));
-      const waitSeconds = Math.max(0, ...sourceSchedules.map((each) => each?.everySeconds ?? 0));
-      const recovery = toRecovery(node.name, backups, await readSchedule(node), waitSeconds, now);
-      const backup = backups.fitting ?? backups.usable;
-      const answer = { ...recovery, ...(await readNextRun(node, inspector)) };
-      if (backup === undefined) return answer;
-      const confirmed = addConfirmations(answer, node, backup, await inspector.readNewestTests(node), now);
-      const tested = addFailedRebuild(confirmed, (await readDrill(node.name))?.record);
-      const whole = addMissingGenerations(tested, await inspector.readMissingGenerations(node));
-      const counterparties = await countAnswersAfterRecovery(node, ports, () => inspector.readRestoreLog(node));
-      const { figures } = await inspector.readCoverage(node);
-      return {
-        ...addLedgerCopies(whole, await inspector.readCopies(node)),
-        ...(counterparties && { counterparties }),
-        ...(figures.length > 0 && { readBack: figures }),
-      };
+      return describeRecovery(node, await chooseBackupBeforeFall(node, backups, inspector), inspector);
     },
   };
   return inspector;
+}
+
+async function describeRecovery(node: CheckedNode, backups: NodeBackups, inspector: Inspector): Promise<Recovery> {
+  const { nodes, now } = inspector;
+  const sources = nodes.filter(({ name }) => backups.fitting?.sourceNodes.includes(name));
+  const sourceSchedules = await Promise.all(sources.map((source) => inspector.readSchedule(source)));
+  const waitSeconds = Math.max(0, ...sourceSchedules.map((each) => each?.everySeconds ?? 0));
+  const recovery = toRecovery(node.name, backups, await inspector.readSchedule(node), waitSeconds, now);
+  const backup = backups.fitting ?? backups.usable;
+  const answer = { ...recovery, ...(await readNextRun(node, inspector)) };
+  if (backup === undefined) return answer;
+
+  const confirmed = addConfirmations(answer, node, backup, await inspector.readNewestTests(node), now);
+  const drill = (await inspector.readDrill(node))?.record;
+  const tested = addFailedTest(addFailedRebuild(confirmed, drill), drill, now);
+  const whole = addMissingGenerations(tested, await inspector.readMissingGenerations(node));
+  const counterparties = await countAnswersAfterRecovery(node, inspector, () => inspector.readRestoreLog(node));
+  const { figures } = await inspector.readCoverage(node);
+  return {
+    ...addLedgerCopies(whole, await inspector.readCopies(node)),
+    ...(counterparties && { counterparties }),
+    ...(figures.length > 0 && { readBack: figures }),
+  };
+}
+
+async function chooseBackupBeforeFall(
+  node: CheckedNode,
+  backups: NodeBackups,
+  inspector: Inspector,
+): Promise<NodeBackups> {
+  const { fitting, ...others } = backups;
+  const newer = fitting ?? others.usable;
+  const seq = await findSeqBeforeFall(inspector.vault, newer?.set?.manifest);
+  const sets = inspector.listSets(node);
+  const kept = seq === undefined ? undefined : await sets.read(seq);
+  if (kept === undefined || kept.rejection !== undefined) return backups;
+
+  const related = await inspector.readRelatedCaptures(node, kept.status);
+  const text = `${newer?.id} was taken after ${node.name} went back, and lacks what only ${kept.id} has`;
+  return {
+    ...others,
+    usable: await toUsableBackup(kept, sets, inspector.now, related),
+    rejections: [{ cause: 'conflict', text }, ...others.rejections],
+  };
 }
 
 async function applyChainSettings(vault: Vault, schedule: ConfiguredSchedule): Promise<NodeSchedule> {

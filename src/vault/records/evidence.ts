@@ -2,7 +2,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { defineError } from '#core/errors.ts';
 import { addResults } from '#core/evidence/add-results.ts';
 import { omitFutureResults } from '#core/evidence/queries.ts';
-import { type Evidence, EvidenceRecord, NO_EVIDENCE, type Result } from '#core/evidence/record.ts';
+import { type DamageMemory, type Evidence, EvidenceRecord, NO_EVIDENCE, type Result } from '#core/evidence/record.ts';
 import { MAX_SEQ, toInstant } from '#core/names.ts';
 import { coversSeq } from '#core/sets/gap.ts';
 import type { Vault } from '#core/vault.ts';
@@ -21,6 +21,7 @@ import {
   type SigningPorts,
   storeSignerPublicKey,
 } from '../logs/trust.ts';
+import { listUnrecordedDamage } from './unrecorded-damage.ts';
 
 export interface EvidenceWriter extends SigningPorts, EvidenceReader {
   readonly network: string;
@@ -31,12 +32,20 @@ export interface EvidenceWriter extends SigningPorts, EvidenceReader {
 export interface StoredEvidence extends Evidence {
   /** The key of the newest record, if it is damaged or not signed by a trusted key. It may have told of damage. */
   readonly unreadable?: string;
+  /** The damaged files that only this process knows of. */
+  readonly unrecorded?: readonly string[];
 }
 
 /** What is known about a node's backups at `now`. Takes three requests, however many records there are. */
 export async function readEvidence(reader: EvidenceReader, node: string, now: Date): Promise<StoredEvidence> {
   const { evidence, unreadable } = await readNewestRecord(reader, node);
-  return { ...omitFutureResults(evidence, now), ...(unreadable !== undefined && { unreadable }) };
+  const stored = { ...omitFutureResults(evidence, now), ...(unreadable !== undefined && { unreadable }) };
+
+  const vault: Vault & DamageMemory = reader.vault;
+  const remembered = { ...NO_EVIDENCE, damage: listUnrecordedDamage(vault, node, stored) };
+  const { damage } = await omitDamageOfExpiredBackups(reader, node, remembered);
+  if (damage.length === 0) return stored;
+  return { ...stored, damage: [...stored.damage, ...damage], unrecorded: damage.map(({ file }) => file) };
 }
 
 /** Like `readEvidence`, for a reader that has only public keys. Without any, the vault's own still show damage. */

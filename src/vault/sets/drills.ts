@@ -32,7 +32,7 @@ export interface StoredDrill {
 /** Limits the search for a passed drill. Nobody lets this many drills fail in a row. */
 const MAX_DRILLS_SEARCHED = 50;
 
-async function* readDrillsNewestFirst(vault: Vault, node: string, trust: Trust) {
+export async function* readDrillsNewestFirst(vault: Vault, node: string, trust: Trust) {
   const newest = await findNewestNumber(vault, toLog(getDrillsPrefix(node)));
   for (let n = newest; n > Math.max(0, newest - MAX_DRILLS_SEARCHED); n -= 1) {
     const key = getDrillKey(node, n);

@@ -53,7 +53,11 @@ function leavesAlarmsUnchanged({ seq, failure }: Omit<RestoreTest, 'at'>, { rest
 }
 
 /** Yields the records that a trusted key has signed. */
-async function* readOlderTestsNewestFirst(vault: Vault, node: string, trust: Trust): AsyncGenerator<DrillRecord> {
+export async function* readOlderTestsNewestFirst(
+  vault: Vault,
+  node: string,
+  trust: Trust,
+): AsyncGenerator<DrillRecord> {
   const log = getOlderTestLog(node);
   // Most nodes have no such log, and in S3 a listing costs twelve times as much as this request.
   if ((await vault.stat(log.keyOf(1))) === undefined) return;

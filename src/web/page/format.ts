@@ -10,6 +10,19 @@ export function formatRelativeTime(instant: string, now: number): string {
   return seconds < 0 ? `in ${formatAge(-seconds)}` : `${formatAge(seconds)} ago`;
 }
 
+const UNIT_SECONDS: Readonly<Record<string, number>> = { days: 86_400, day: 86_400, h: 3600, min: 60, s: 1, ms: 0 };
+const AGE = /\b((?:\d+ (?:days?|h|min|m?s) )+)ago\b/g;
+
+/** Adds the seconds since a text was written to the ages in it, such as `3 min 20 s ago`. */
+export const advanceAges = (text: string, seconds: number): string =>
+  text.replace(AGE, (_, age: string) => {
+    const parts = Array.from(
+      age.matchAll(/(\d+) (\w+)/g),
+      ([, count, unit = '']) => Number(count) * (UNIT_SECONDS[unit] ?? 0),
+    );
+    return `${formatAge(parts.reduce((sum, part) => sum + part, Math.max(0, seconds)))} ago`;
+  });
+
 /** `2026-11-21 09:00 UTC`. The vault and the commands use UTC too. */
 export const formatTime = (instant: string): string => `${instant.slice(0, 10)} ${instant.slice(11, 16)} UTC`;
 

@@ -107,11 +107,14 @@ function beginEpoch(): void {
   if (isOutOfTouch.peek()) for (const { loading } of views.values()) loading?.request.abort();
 }
 
+const getStaleTime = ({ readAt, staleAt }: CachedView<unknown>, maxAgeMs: number): number =>
+  staleAt === null ? Date.parse(readAt) + maxAgeMs : Date.parse(staleAt);
+
 /** Loads a view before it is opened. */
 export const prefetchView = (name: ViewName, query?: Query): Promise<void> => loadView(formatViewPath(name, query));
 
-/** Returns a view's data, and keeps it current while the component is shown. */
-export function useView<Name extends ViewName>(name: Name, query?: Query): View<ViewData<Name>> {
+/** Returns a view's data, and keeps it current while the component is shown. `maxAgeMs`: when a costly one turns grey. */
+export function useView<Name extends ViewName>(name: Name, query?: Query, maxAgeMs = Infinity): View<ViewData<Name>> {
   const path = formatViewPath(name, query);
   const entry = getEntry(path);
   useEffect(() => {
@@ -122,8 +125,8 @@ export function useView<Name extends ViewName>(name: Name, query?: Query): View<
   }, [path]);
 
   const { value, problem, epoch: answeredIn } = entry.answer.value;
-  const staleAt = value?.staleAt ?? null;
-  const expiresAt = staleAt === null ? Infinity : Math.max(Date.parse(staleAt), entry.openedAt + RENEWAL_MS);
+  const expiresAt =
+    value === undefined ? Infinity : Math.max(getStaleTime(value, maxAgeMs), entry.openedAt + RENEWAL_MS);
   const outdatedAt = answeredIn === epoch.value.number ? Infinity : epoch.value.since + RENEWAL_MS;
   // Only a change of this signal renders the component again, not every tick of the clock.
   const deadline = Math.min(expiresAt, outdatedAt);

@@ -4,6 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 import { reserveFreePorts } from '#io/process/supervised-program.ts';
+import { startChainCli } from '../../support/chain/cli.ts';
 import { runCli } from '../../support/cli/cli.ts';
 import { generateKeys } from '../../support/sets/toy-sets.ts';
 
@@ -60,6 +61,19 @@ describe('problems that would keep the first alarm from arriving', () => {
     const mended = await runCli(['doctor', '--verbose'], { cwd, env: { WEBHOOK_SECRET: 'shared' } });
     expect(mended.stdout).toMatch(/^ok +alarms +configured: command, webhook\. Nothing was sent/m);
   });
+});
+
+test('`serve` logs the schedule that was saved in the vault, and a command that shows it', async () => {
+  const now = () => new Date('2026-11-21T13:00:00Z');
+  await using site = await startChainCli(1, now);
+  await site.cli('nodes', 'set', 'consortium', '--disable', '--times-a-day', '24');
+  const stop = Promise.withResolvers<(signal: 'SIGTERM') => void>();
+  const onStderr = (line: string) => line.includes('last due') && void stop.promise.then((send) => send('SIGTERM'));
+
+  const { stderr } = await runCli(['serve'], { cwd: site.cwd, now, onStart: stop.resolve, onStderr });
+  expect(stderr).toMatch(/last due \S+, next 2026-11-21T14/);
+  const [, command = ''] = /see `ledgerhold (.+?)`/.exec(stderr) ?? [];
+  expect((await site.cli(...command.split(' '))).exit).toBe(0);
 });
 
 describe('a chain that is deployed', () => {

@@ -1,16 +1,19 @@
 import { beforeAll, describe, expect, test } from '@jest/globals';
 import { toCanonicalBytes } from '#core/canonical.ts';
 import type { Result } from '#core/evidence/record.ts';
-import { Fence, NodeName } from '#core/names.ts';
+import { Fence, NodeName, toInstant } from '#core/names.ts';
 import type { RunRecord } from '#core/restore/run-record.ts';
+import { buildDrillRecord } from '#core/sets/drill.ts';
 import { toSlot } from '#core/time/schedule.ts';
 import { VaultUnavailable } from '#core/vault.ts';
 import { countBackupsByDay } from '#features/console/views/days.ts';
 import { getRestoreKey } from '#vault/layout/layout.ts';
 import { SETS } from '#vault/logs/manifest-log.ts';
+import { readManifest, type StoredManifest } from '#vault/logs/manifests.ts';
 import { resolveTrustedKeys } from '#vault/logs/trust.ts';
 import { recordResults } from '#vault/records/evidence.ts';
 import { claimSlotLease, recordRefusalAsFailedLease } from '#vault/records/leases.ts';
+import { recordDrill } from '#vault/sets/drills.ts';
 import { CountingVault } from '../../fakes/counting-vault.ts';
 import { addOpenRecovery } from '../../support/console/open-recovery.ts';
 import { countViewersRequests, openToyConsole } from '../../support/console/service.ts';
@@ -42,7 +45,7 @@ describe('the console’s views', () => {
     expect(second).toMatchObject({ newer: 30, older: null, backups: [5, 4, 3, 2, 1].map((seq) => ({ seq })) });
   });
 
-  test('after a node has gone back, the commands of its recovery name the backup from before', async () => {
+  test('after a node has gone back, the Overview, the plan and the commands name the backup from before', async () => {
     const { read, vault } = await openCopy();
     const drops = [{ component: 'participant', counter: 'ledger-end', from: '5000', to: '100' }];
     const about = { format: 'ledgerhold/rollback/1', ...NODE, n: 1, at: NOW.toISOString() };
@@ -52,6 +55,50 @@ describe('the console’s views', () => {
     const { steps } = await read('recovery', NODE);
     expect(new Set(steps.map(({ command }) => /--set (\S+)/.exec(command ?? '')?.[1]))).toEqual(
       new Set(['validator-1/28']),
+    );
+    const { recovery } = (await read('overview')).assessment;
+    expect(recovery.find(({ node }) => node === NODE.node)).toMatchObject({
+      backup: 'validator-1/28',
+      lossSeconds: 7200,
+      reason: expect.stringContaining('validator-1/30 was taken after validator-1 went back'),
+    });
+    expect((await read('steps', NODE)).summary[0]).toContain('restores validator-1/28,');
+  });
+
+  test('a backup whose node did not start in a test is not shown as good, until it passes a test itself', async () => {
+    const { read, vault, keys, clock, wait } = await openCopy();
+    const recordTest = async (seq: number, outcome: 'passed' | 'failed') => {
+      const at = toInstant(clock.now());
+      const steps = [{ name: 'start the node', milliseconds: 1, outcome, text: 'exit 1', kind: 'start' as const }];
+      const manifest = (await readManifest(vault, NODE.node, seq)) as StoredManifest;
+      await recordDrill(vault, keys.signer, buildDrillRecord(manifest, { startedAt: at, endedAt: at, steps }));
+      wait(120);
+    };
+    const readRow = async () => (await read('overview')).assessment.recovery.find(({ node }) => node === NODE.node);
+    const readState = async (seq: number) => (await read('backup', { ...NODE, seq })).read.state;
+
+    await recordTest(28, 'passed');
+    await recordTest(29, 'failed');
+    await recordTest(30, 'failed');
+    const restoreTested = { state: 'bad', backup: 'validator-1/30' };
+    expect(await readRow()).toMatchObject({ restorable: 'unknown', restoreTested });
+    expect(await readState(30)).toBe('bad');
+
+    await recordTest(30, 'passed');
+    expect(await readRow()).toMatchObject({ restorable: 'yes', restoreTested: { state: 'good' } });
+    expect([await readState(29), await readState(30)]).toEqual(['bad', 'never']);
+  });
+
+  test('a report’s file is named after the last day of its period', async () => {
+    const { read } = await openCopy();
+    const { html } = await read('report', { from: '2026-11-19', to: '2026-11-20' });
+    expect(html.name).toBe('report-2026-11-19-2026-11-20.html');
+  });
+
+  test('an address with a word in place of a backup’s number is explained', async () => {
+    const { read } = await openCopy();
+    await expect(read('backup', { ...NODE, seq: 'x' })).rejects.toThrow(
+      'the backup’s number is not valid: write a number',
     );
   });
 
@@ -166,7 +213,7 @@ describe('verification results', () => {
     expect(await readStates()).toEqual(['bad', 'good', 'never']);
     const { recovery, findings } = (await read('overview')).assessment;
     expect(recovery[0]).toMatchObject({ backup: 'validator-1/29', read: { state: 'good' } });
-    expect(findings.find(({ id }) => id === 'damage')?.remedy).toContain('`ledgerhold verify --all --vault vault`');
+    expect(findings.find(({ id }) => id === 'damage')?.remedy).toContain('`ledgerhold verify --all --config FILE`');
     wait(8 * 86_400);
     expect(await readStates()).toEqual(['bad', 'stale', 'never']);
   });
@@ -175,7 +222,9 @@ describe('verification results', () => {
     const { service, read } = await openCopy(true);
     service.startAction({ kind: 'verify', backup: 'validator-1/30' });
     await service.waitUntilIdle();
-    expect((await service.readState()).jobs[0]?.outcome?.details).toEqual([expect.stringMatching(/do not show this/)]);
+    expect((await service.readState()).jobs[0]?.outcome?.details).toEqual([
+      expect.stringMatching(/is not recorded: .*`ledgerhold verify` with/),
+    ]);
     expect((await read('backup', { ...NODE, seq: 30 })).read.state).toBe('never');
   });
 });

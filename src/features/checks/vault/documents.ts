@@ -59,8 +59,7 @@ async function checkDamagedDocuments({ vault, reads }: CheckContext, node: strin
   return damaged.filter(({ about }) => about !== head).map(toDamageFinding);
 }
 
-const DAMAGE_REMEDY =
-  'Run `ledgerhold verify --all`, and compare the files that it names with another copy of the vault.';
+const DAMAGE_REMEDY = 'Run `ledgerhold verify --all`, and put back what it names from another copy of the vault.';
 
 const toDamageFinding = ({ level, text }: Finding): CheckFinding =>
   (level === 'violation' ? toFailFinding : toUnknownFinding)('RECORD_DAMAGED', text, DAMAGE_REMEDY);

@@ -1,3 +1,4 @@
+import type { Confirmation } from '#core/checks/findings.ts';
 import { describeKeepReason, type KeepReason } from '#core/decision/keep-reasons.ts';
 import { LedgerholdError } from '#core/errors.ts';
 import { hasPruned } from '#core/history/range.ts';
@@ -6,6 +7,7 @@ import { formatSetId } from '#core/names.ts';
 import { getIfChecked, listFaults } from '#core/restore/faults.ts';
 import { getIdentitiesState } from '#core/sets/absent-identities.ts';
 import { getComponentBytes, getSetBytes } from '#core/sets/chunks.ts';
+import { type CopyDrillRecord, describeDecidingStep } from '#core/sets/drill.ts';
 import { EndReceipt, StartReceipt } from '#core/sets/receipts.ts';
 import { keepsAll } from '#core/sets/retention-policy.ts';
 import { NoSuchKey, type Vault } from '#core/vault.ts';
@@ -25,7 +27,7 @@ import { takeNodeInventory, VAULT_ONLY } from '../../shared/inventory/inventory.
 import { readLedgerHistory } from '../../status/history/ledger.ts';
 import { previewRetention } from '../../status/plan/node-plan.ts';
 import type { CaptureJson, ViewData, ViewQuery } from '../contract.ts';
-import { describeRead } from '../evidence.ts';
+import { describeRead, findSeenDamage } from '../evidence.ts';
 import { toProblem } from '../service.ts';
 import { checkSignature, countDown, formatVaultCommand, type VaultReader } from '../vault-reader.ts';
 
@@ -38,11 +40,12 @@ export async function readBackups(reader: VaultReader, query: ViewQuery<'backups
   const from = Math.min(query.from ?? newest, newest);
   const seqs = countDown(from, PAGE_SIZE);
   const inventory = await readInventory(reader, node, seqs);
+  const failedTests = await reader.listFailedTests(node, seqs.at(-1) ?? 0);
   const readRow = async (seq: number) => {
     try {
       const row = await findRow(inventory, seq);
       if (row === undefined) throw new NoSuchKey(getManifestKey(node, seq));
-      return await summarizeBackup(reader, inventory, row);
+      return await summarizeBackup(reader, inventory, row, failedTests);
     } catch (error) {
       if (!(error instanceof LedgerholdError) || error.kind === 'external') throw error;
       return { id: formatSetId(node, seq), seq, problem: toProblem(error) };
@@ -62,7 +65,7 @@ export async function readBackup(reader: VaultReader, { node, seq }: ViewQuery<'
   if (row === undefined) throw new NoSuchSet(formatSetId(node, seq));
   const { id, manifest } = row.stored;
   const { protocol, signer, facts, verdict, components } = manifest.value;
-  const summary = await summarizeBackup(reader, inventory, row);
+  const summary = await summarizeBackup(reader, inventory, row, await reader.listFailedTests(node, seq));
   const lock = getIfChecked(row.lock);
   return {
     ...summary,
@@ -137,7 +140,12 @@ async function findRow({ rows, request }: Inventory, seq: number): Promise<Backu
   return row;
 }
 
-async function summarizeBackup(reader: VaultReader, { catalogue }: Inventory, row: BackupRow) {
+async function summarizeBackup(
+  reader: VaultReader,
+  { catalogue }: Inventory,
+  row: BackupRow,
+  failedTests: readonly CopyDrillRecord[],
+) {
   const { seq, stored } = row;
   const { id, manifest, tombstone } = stored;
   const { slot, reason, sealedAt, verdict } = row.manifest;
@@ -148,6 +156,8 @@ async function summarizeBackup(reader: VaultReader, { catalogue }: Inventory, ro
   );
   const gone = row.outside.filter(({ level }) => level === 'violation');
   const facts = await catalogue.describe(row.manifest, { findings, gone });
+  const read = describeRead(reader, facts.evidence, { seq }, listFaults(facts), listData(manifest.value));
+  const test = failedTests.findLast(({ set }) => set === id);
   return {
     id,
     seq,
@@ -160,9 +170,18 @@ async function summarizeBackup(reader: VaultReader, { catalogue }: Inventory, ro
     expiredAt: tombstone?.value.expiredAt ?? null,
     lacksIdentities: getIdentitiesState(manifest.value)?.state === 'missing',
     signature,
-    read: describeRead(reader, facts.evidence, { seq }, listFaults(facts), listData(manifest.value)),
+    read: read.state === 'bad' ? read : ((await findSeenDamage(reader, id)) ?? describeFailedTest(test) ?? read),
   };
 }
+
+/** With `backup`, by which the page tells it from a fault that rules the backup out. */
+const describeFailedTest = (test: CopyDrillRecord | undefined): Confirmation | undefined =>
+  test && {
+    state: 'bad',
+    text: `its restore test failed: ${describeDecidingStep(test.steps)}`,
+    at: test.endedAt,
+    backup: test.set,
+  };
 
 /** Reads a capture from its receipts. What a missing or damaged receipt would say is null. */
 export async function readCapture(

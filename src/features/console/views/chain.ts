@@ -1,6 +1,7 @@
 import { isChainNode } from '#config/order.ts';
 import { getInitialChainSettings } from '#config/sets/every.ts';
 import { type ChainManifest, HistoryDamaged } from '#core/chain/chain.ts';
+import { formatSetId } from '#core/names.ts';
 import { listChainFaults } from '#core/restore/faults.ts';
 import type { Vault } from '#core/vault.ts';
 import { mapConcurrent } from '#io/async/map-concurrent.ts';
@@ -13,7 +14,7 @@ import { readChainHistory } from '../../status/history/history.ts';
 import { toHistoryJson } from '../../status/history/json.ts';
 import { toKaleidoHistoryJson } from '../../status/history/kaleido-json.ts';
 import { MAX_CHAIN_BACKUPS, type ViewData, type ViewQuery } from '../contract.ts';
-import { describeRead } from '../evidence.ts';
+import { describeRead, findSeenDamage } from '../evidence.ts';
 import { countDown, formatVaultCommand, listConfiguredNodes, type VaultReader } from '../vault-reader.ts';
 
 type Chain = ViewData<'chain'>;
@@ -37,6 +38,8 @@ export async function readChain(reader: VaultReader, query: ViewQuery<'chain'>):
     readEvidence({ vault, trust, network: configured?.config.network }, node, ctx.clock.now()),
   ]);
   const { vault: location } = ctx.access;
+  const read = last?.head && describeRead(reader, records, { blocks: [0, last.head.number] }, listChainFaults(records));
+  const seen = last && (await findSeenDamage(reader, formatSetId(node, last.seq)));
   return {
     schedule,
     head: last?.head ?? null,
@@ -46,9 +49,7 @@ export async function readChain(reader: VaultReader, query: ViewQuery<'chain'>):
     evidence: agreement?.value.evidence ?? null,
     files,
     more: newest > backups && backups < MAX_CHAIN_BACKUPS ? Math.min(4 * backups, MAX_CHAIN_BACKUPS) : null,
-    read: last?.head
-      ? describeRead(reader, records, { blocks: [0, last.head.number] }, listChainFaults(records))
-      : null,
+    read: seen ?? read ?? null,
     commands: {
       schedule: ctx.formatCommand(['nodes', 'set', node, '--enable', '--times-a-day', `${schedule?.timesADay ?? 1}`]),
       history: ctx.formatCommand(['history', '--node', node], location === undefined ? {} : { vault: location }),

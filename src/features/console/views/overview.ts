@@ -1,6 +1,7 @@
 import { isChainNode } from '#config/order.ts';
 import { getIntervalSeconds } from '#config/sets/every.ts';
 import { getChainIntervalSeconds } from '#core/chain/settings.ts';
+import type { Assessment } from '#core/checks/findings.ts';
 import { mapConcurrent } from '#io/async/map-concurrent.ts';
 import { createAssessor } from '../../checks/assess.ts';
 import type { VaultContext } from '../../shared/context.ts';
@@ -8,20 +9,23 @@ import type { ViewData, ViewQuery } from '../contract.ts';
 import { formatVaultCommand, type VaultReader } from '../vault-reader.ts';
 import { readSchedule } from './chain.ts';
 
-/** Creates the reader of the Overview. Its checks reuse the answers of running nodes from poll to poll. */
-export function createOverviewReader(ctx: VaultContext, isOffline: boolean) {
+/** Runs the checks. `isPartial`: without asking the running nodes or AWS. */
+export type Assess = (isPartial: boolean) => Promise<Assessment>;
+
+/** Creates the checks of the Overview, which reuse the answers of running nodes from poll to poll. */
+export function createOverviewChecks(ctx: VaultContext, isOffline: boolean): Assess {
   const assessVault = createAssessor(ctx, { reach: ['vault', 'config'] });
   const assess = isOffline ? assessVault : createAssessor(ctx);
+  return (isPartial) => (isPartial ? assessVault() : assess());
+}
 
-  return async (reader: VaultReader, { partial = false }: ViewQuery<'overview'>): Promise<ViewData<'overview'>> => {
-    const [assessment, schedules] = await Promise.all([partial ? assessVault() : assess(), readSchedules(reader)]);
-    return {
-      assessment,
-      isPartial: partial,
-      schedules,
-      command: formatVaultCommand(reader, 'status'),
-    };
-  };
+export async function readOverview(
+  reader: VaultReader,
+  { partial = false }: ViewQuery<'overview'>,
+  assess: Assess,
+): Promise<ViewData<'overview'>> {
+  const [assessment, schedules] = await Promise.all([assess(partial), readSchedules(reader)]);
+  return { assessment, isPartial: partial, schedules, command: formatVaultCommand(reader, 'status') };
 }
 
 async function readSchedules(reader: VaultReader): Promise<ViewData<'overview'>['schedules']> {

@@ -5,6 +5,7 @@ import { formatSetId } from '#core/names.ts';
 import { describeRestoreEntry } from '#core/restore/restore-log.ts';
 import { toListedStep } from '#core/restore/steps.ts';
 import { DrillRecord } from '#core/sets/drill.ts';
+import type { Vault } from '#core/vault.ts';
 import type { Finding } from '#core/verify/proof.ts';
 import { mapConcurrent } from '#io/async/map-concurrent.ts';
 import { getDrillKey, getDrillsPrefix } from '#vault/layout/layout.ts';
@@ -12,7 +13,7 @@ import { readDocument } from '#vault/logs/documents.ts';
 import { findNewestNumber } from '#vault/logs/numbered.ts';
 import { readOrAddFinding } from '#vault/logs/verify-log.ts';
 import { readRestoresNewestFirst } from '#vault/records/restores.ts';
-import { listFallsOfStates } from '#vault/sets/falls.ts';
+import { findSeqBeforeFall } from '#vault/sets/before-fall.ts';
 import { findNewestManifest } from '#vault/sets/newest.ts';
 import { isDrilledOnAws } from '../../restore/drill/drill-on-aws.ts';
 import { detectSetup } from '../../shared/advice/setup.ts';
@@ -42,7 +43,7 @@ export async function readRecovery(reader: VaultReader, { node }: ViewQuery<'rec
     readRestores(reader, node),
     readOpenRecovery(reader, node, identity),
     listUnreadableRestoreEntries(reader, node),
-    findBackupBeforeFall(reader, node),
+    findBackupBeforeFall(reader.vault, node),
   ]);
   return {
     open,
@@ -69,9 +70,10 @@ export async function readRecoverySteps(
   { node }: ViewQuery<'steps'>,
 ): Promise<ViewData<'steps'>> {
   try {
-    if (configured === undefined) return await planByVault(ctx, node);
+    const kept = await findBackupBeforeFall(await ctx.openVault(), node);
+    if (configured === undefined) return await planByVault(ctx, node, kept);
     const { previewRecovery } = await import('../../restore/run/preview.ts');
-    const { summary, facts, steps } = await previewRecovery(configured, node);
+    const { summary, facts, steps } = await previewRecovery(configured, node, kept);
     return { summary: [...summary, ...facts], steps: steps.map(toListedStep), problem: null };
   } catch (error) {
     // An outage is no answer, so the page asks again.
@@ -82,14 +84,14 @@ export async function readRecoverySteps(
 }
 
 /** Names the backup that `restore plan --vault` chooses. */
-async function planByVault(base: VaultContext, node: string): Promise<ViewData<'steps'>> {
+async function planByVault(base: VaultContext, node: string, set: string | undefined): Promise<ViewData<'steps'>> {
   const [{ planNodeRestore }, { withScratchFolder }] = await Promise.all([
     import('../../restore/plan/node/plan.ts'),
     import('../../restore/run/plans.ts'),
   ]);
   const ctx = { ...base, findConfig: () => undefined, report: () => {} };
   const { plan, recoveryPoint } = await withScratchFolder('ledgerhold-plan-', (folder) =>
-    planNodeRestore(ctx, { node, out: join(folder, 'plan.json') }),
+    planNodeRestore(ctx, { node, ...(set !== undefined && { set }), out: join(folder, 'plan.json') }),
   );
   const summary = [
     `By the vault alone, a recovery restores ${plan.set}, which has the data as of ${recoveryPoint}.`,
@@ -126,13 +128,9 @@ async function readRestores({ vault }: VaultReader, node: string): Promise<Recov
 }
 
 /** Undefined unless the node's newest backup continues from a fall that nobody has accepted. */
-async function findBackupBeforeFall({ vault }: VaultReader, node: string): Promise<string | undefined> {
-  const newest = await findNewestManifest(vault, node);
-  if (newest === undefined) return undefined;
-
-  const times = new Map(newest.components.map(({ component }) => [component, Date.parse(newest.sealedAt)]));
-  const [fall] = await listFallsOfStates(vault, node, times);
-  return fall && formatSetId(node, fall.seq);
+async function findBackupBeforeFall(vault: Vault, node: string): Promise<string | undefined> {
+  const seq = await findSeqBeforeFall(vault, await findNewestManifest(vault, node));
+  return seq === undefined ? undefined : formatSetId(node, seq);
 }
 
 /** `kept`: the backup that `status` tells the operator to restore. */

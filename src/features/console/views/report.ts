@@ -13,7 +13,9 @@ export async function readReport(reader: VaultReader, { from, to }: ViewQuery<'r
     throw new UsageError('the period is empty, or has not begun', 'Choose a “From” that is not after “To” or today.');
 
   const report = await buildReport(ctx, { from, to });
-  const name = `report-${formatDay(report.from)}-${formatDay(report.to)}.html`;
+  // A period ends before `to`, which may be midnight.
+  const lastDay = formatDay(new Date(Date.parse(report.to) - 1).toISOString());
+  const name = `report-${formatDay(report.from)}-${lastDay}.html`;
   const options = Object.entries({ from, to }).flatMap(([option, date]) =>
     date === undefined ? [] : [`--${option}`, date],
   );

@@ -1,7 +1,9 @@
 import { LedgerholdError } from '#core/errors.ts';
-import type { Result } from '#core/evidence/record.ts';
+import type { DamageMemory, Result } from '#core/evidence/record.ts';
 import { type FileCheck, getVaultId, isSameVault, type Vault } from '#core/vault.ts';
+import { memoizeFirstCall } from '#io/async/memoize.ts';
 import { forwardVault } from '#vault/access/forward.ts';
+import { rememberResults } from '#vault/records/unrecorded-damage.ts';
 import { toResultsByNode } from '#vault/verify/file-checks.ts';
 import type { VaultContext } from '../context.ts';
 import { runAsTransfer } from '../transfer/outages.ts';
@@ -29,7 +31,7 @@ export function startRecording<Ctx extends VaultContext>(ctx: Ctx, by: string): 
     const entry = watched.getOrInsertComputed(getVaultId(vault), () => ({ vault, checks: [] }));
     return { ...forwardVault(vault), onFileCheck: (check) => void entry.checks.push(check) };
   };
-  const collectResults = async () => {
+  const collectResults = memoizeFirstCall(async () => {
     const results = new Map<string, Result[]>();
     const append = (node: string, more: readonly Result[]) => results.set(node, (results.get(node) ?? []).concat(more));
     const first = await ctx.openVault();
@@ -38,8 +40,19 @@ export function startRecording<Ctx extends VaultContext>(ctx: Ctx, by: string): 
         append(node, more);
     for (const [node, result] of added) append(node, [result]);
     return results;
-  };
+  });
   const hasChecked = () => [...watched.values()].some(({ checks }) => checks.length > 0);
+  const record = async (): Promise<Recorded | undefined> => {
+    if (ctx.access.record === false) return undefined;
+    if (ctx.access.vault !== undefined) return refuseRecord(by, 'a vault that is named with --vault is only read');
+    if (ctx.findConfig()?.config.vault.readOnly === true) return undefined;
+    return tryRecordResults(ctx, by, await collectResults());
+  };
+  const remember = async (): Promise<void> => {
+    const first: Vault & DamageMemory = await ctx.openVault();
+    if (first.unrecordedDamage === undefined) return;
+    for (const [node, results] of await collectResults()) rememberResults(first, node, results, ctx.clock.now());
+  };
   let vault: Promise<Vault> | undefined;
   return {
     ctx: { ...ctx, watchVault, openVault: () => (vault ??= ctx.openVault().then(watchVault)) },
@@ -47,11 +60,11 @@ export function startRecording<Ctx extends VaultContext>(ctx: Ctx, by: string): 
     add: (node, result) => void added.push([node, result]),
     finish: async () => {
       const hasResults = hasChecked() || added.some(([, result]) => needsNoFileCheck(result));
-      if (!hasResults || ctx.access.record === false) return undefined;
-      if (ctx.access.vault !== undefined) return refuseRecord(by, 'a vault that is named with --vault is only read');
-      if (ctx.findConfig()?.config.vault.readOnly === true) return undefined;
+      if (!hasResults) return undefined;
       try {
-        return await tryRecordResults(ctx, by, await collectResults());
+        const recorded = await record();
+        if (recorded?.isRecorded !== true) await remember();
+        return recorded;
       } catch (error) {
         if (!(error instanceof LedgerholdError)) throw error;
         return refuseRecord(by, error.message);

@@ -13,8 +13,14 @@ import { CheckCell, Consistency, RetentionCell } from './backups.tsx';
 type Backup = ViewData<'backup'>;
 type Comparison = Backup['positions']['comparisons'][number];
 
-const isUnusable = ({ read, signature, verdict }: Backup): boolean =>
-  read.state === 'bad' || signature === 'wrong' || signature === 'missing' || verdict === 'violated';
+/** Such a failure may not be the backup's fault, so a recovery still uses it. */
+const hasOnlyFailedTest = ({ read }: Backup): boolean => read.state === 'bad' && read.backup !== undefined;
+
+function isUnusable(backup: Backup): boolean {
+  const { read, signature, verdict } = backup;
+  const hasFault = read.state === 'bad' && !hasOnlyFailedTest(backup);
+  return hasFault || signature === 'wrong' || signature === 'missing' || verdict === 'violated';
+}
 
 export function BackupView({ node, seq }: { node: string; seq: string }) {
   const view = useView('backup', { node, seq });
@@ -35,6 +41,13 @@ export function BackupView({ node, seq }: { node: string; seq: string }) {
               <Notice tone="fail" title="This backup cannot be restored">
                 <p>
                   The <a href={linkTo('recovery', node)}>Recovery view</a> shows which backup a recovery would use.
+                </p>
+              </Notice>
+            )}
+            {isKept && hasOnlyFailedTest(backup) && (
+              <Notice tone="fail" title="This backup has failed its restore test">
+                <p>
+                  The <a href={linkTo('recovery', node)}>Recovery view</a> shows the test’s steps.
                 </p>
               </Notice>
             )}

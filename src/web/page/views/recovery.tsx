@@ -5,8 +5,8 @@ import { Empty, Loaded, NodePage, Notice, Panel, Snippet } from '../components/l
 import { SubjectProblems } from '../components/problems.tsx';
 import { Table } from '../components/table.tsx';
 import { Badge, BasisLabel, capitalize, Note, Sentence, Signed, Text, TextNote, When } from '../components/text.tsx';
-import { formatDuration, formatPercent, formatTime } from '../format.ts';
-import { useView } from '../store.ts';
+import { advanceAges, formatDuration, formatPercent, formatTime } from '../format.ts';
+import { now, useView } from '../store.ts';
 import { OpenRecovery } from './open-recovery.tsx';
 
 export const RecoveryView = ({ nodes }: { nodes: readonly NodeActivityJson[] }) => (
@@ -75,30 +75,34 @@ const NewRecovery = ({ node, steps }: { node: string } & Pick<ViewData<'recovery
   </>
 );
 
-const RecoverySteps = ({ node }: { node: string }) => (
-  <Loaded view={useView('steps', { node })} loadingText="Planning the recovery">
-    {({ summary, steps, problem }) => (
-      <Panel title="Steps of the recovery">
-        <div class="padded">
-          {[...summary, ...(problem === null ? [] : [problem])].map((text) => (
-            <p key={text}>
-              <Text text={text} />
-            </p>
-          ))}
-        </div>
-        {steps.length > 0 && (
-          <ol class="steps">
-            {steps.map(({ id, title, by }) => (
-              <li key={id}>
-                <Text text={title} /> {by === 'person' && <strong>(you)</strong>}
-              </li>
+function RecoverySteps({ node }: { node: string }) {
+  const view = useView('steps', { node });
+  const secondsSinceRead = (now.value - Date.parse(view.value?.readAt ?? '')) / 1000;
+  return (
+    <Loaded view={view} loadingText="Planning the recovery">
+      {({ summary, steps, problem }) => (
+        <Panel title="Steps of the recovery">
+          <div class="padded">
+            {[...summary, ...(problem === null ? [] : [problem])].map((text) => (
+              <p key={text}>
+                <Text text={advanceAges(text, secondsSinceRead)} />
+              </p>
             ))}
-          </ol>
-        )}
-      </Panel>
-    )}
-  </Loaded>
-);
+          </div>
+          {steps.length > 0 && (
+            <ol class="steps">
+              {steps.map(({ id, title, by }) => (
+                <li key={id}>
+                  <Text text={title} /> {by === 'person' && <strong>(you)</strong>}
+                </li>
+              ))}
+            </ol>
+          )}
+        </Panel>
+      )}
+    </Loaded>
+  );
+}
 
 function TestOutcome({ test: { outcome, signature } }: { test: RestoreTestJson }) {
   if (outcome === 'passed') return <Badge tone={signature === 'good' ? 'ok' : 'good'}>Passed</Badge>;

@@ -9,13 +9,16 @@ import { useView } from '../store.ts';
 /** Stands in the address for a date that is not given. */
 const NO_DATE = '-';
 
+/** This page runs no checks, so it would not learn of a lost file. `serve` checks as often. */
+const MAX_AGE_MS = 300_000;
+
 function showPeriod({ from = NO_DATE, to = NO_DATE }: Fields): void {
   location.assign(linkTo('report', from, to));
 }
 
 export function ReportView() {
   const [from, to] = route.value.slice(1).map((date) => (date === NO_DATE ? undefined : date));
-  const view = useView('report', { from, to });
+  const view = useView('report', { from, to }, MAX_AGE_MS);
   const html = view.value?.data.html;
   const tools = (
     <>
