@@ -1,11 +1,13 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from '@jest/globals';
-import type { Assessment } from '#core/checks/findings.ts';
+import type { ViewData } from '#features/console/contract.ts';
 import { readManifest } from '#vault/logs/manifests.ts';
 import { CHAIN, type DamageSite, NODE, type SiteConsole, startDamageSite } from '../../support/console/damage-site.ts';
 import { createSeededRandom, type SeededRandom } from '../../support/seeded-random.ts';
 import { listSeeds } from '../../support/seeds.ts';
+
+type Assessment = ViewData<'overview'>['assessment'];
 
 /** A file of the first vault, and its original bytes. */
 interface BackupFile {
@@ -77,7 +79,7 @@ async function listClaims(page: Page, { node, seq }: BackupFile): Promise<string
   ];
 }
 
-const isOffered = ({ recovery }: Pick<Assessment, 'recovery'>, id: string): boolean =>
+const isOffered = ({ recovery }: Assessment, id: string): boolean =>
   recovery.some(({ restorable, backup }) => restorable === 'yes' && backup === id);
 
 const verifyOnPage = (page: Page, { node, seq }: BackupFile) =>

@@ -1,6 +1,8 @@
-import type { Assessment, HealthFinding } from '#core/checks/findings.ts';
+import type { HealthFinding } from '#core/checks/findings.ts';
 import { formatSetId } from '#core/names.ts';
-import type { NodeActivityJson } from '../contract.ts';
+import type { NodeActivityJson, ViewData } from '../contract.ts';
+
+type Assessment = ViewData<'overview'>['assessment'];
 
 /** Lets the other views follow the checks of the Overview. It makes no request itself. */
 export interface VerdictWatch {
@@ -12,7 +14,7 @@ export interface VerdictWatch {
 }
 
 /** The checks find a missing or cut file themselves, and record nothing. */
-export const isSeenDamage = ({ problem }: HealthFinding): boolean => problem === 'BACKUP_DAMAGED';
+export const isSeenDamage = ({ problem }: Pick<HealthFinding, 'problem'>): boolean => problem === 'BACKUP_DAMAGED';
 
 export function createVerdictWatch(): VerdictWatch {
   let last: string | undefined;
