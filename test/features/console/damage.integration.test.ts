@@ -5,7 +5,7 @@ import type { ViewData } from '#features/console/contract.ts';
 import { readManifest } from '#vault/logs/manifests.ts';
 import { CHAIN, type DamageSite, NODE, type SiteConsole, startDamageSite } from '../../support/console/damage-site.ts';
 import { createSeededRandom, type SeededRandom } from '../../support/seeded-random.ts';
-import { listSeeds } from '../../support/seeds.ts';
+import { IS_LONG_RUN, listSeeds } from '../../support/seeds.ts';
 
 type Assessment = ViewData<'overview'>['assessment'];
 
@@ -127,7 +127,7 @@ test.each(listSeeds(1))(
 
     const episodes = OBSERVERS.flatMap((observer) => [true, false].map((isChain) => ({ observer, isChain })));
     const shuffled = episodes.map((each) => ({ ...each, rank: random.next() })).toSorted((a, b) => a.rank - b.rank);
-    for (const { observer, isChain } of shuffled) {
+    for (const { observer, isChain } of IS_LONG_RUN ? shuffled : shuffled.slice(0, 4)) {
       const { file, fault, isVerified } = chooseFault(random, files, observer, isChain);
       const step = `${observer}: ${fault} ${file.key}`;
       // A reader without the config must also get advice that ends recorded damage.
