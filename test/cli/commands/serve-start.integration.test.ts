@@ -66,12 +66,12 @@ describe('problems that would keep the first alarm from arriving', () => {
 test('`serve` logs the schedule that was saved in the vault, and a command that shows it', async () => {
   const now = () => new Date('2026-11-21T13:00:00Z');
   await using site = await startChainCli(1, now);
-  await site.cli('nodes', 'set', 'consortium', '--disable', '--times-a-day', '24');
+  expect((await site.cli('nodes', 'set', 'consortium', '--disable', '--times-a-day', '2')).exit).toBe(0);
   const stop = Promise.withResolvers<(signal: 'SIGTERM') => void>();
   const onStderr = (line: string) => line.includes('last due') && void stop.promise.then((send) => send('SIGTERM'));
 
   const { stderr } = await runCli(['serve'], { cwd: site.cwd, now, onStart: stop.resolve, onStderr });
-  expect(stderr).toMatch(/last due \S+, next 2026-11-21T14/);
+  expect(stderr).toMatch(/last due \S+, next 2026-11-22T00/);
   const [, command = ''] = /see `ledgerhold (.+?)`/.exec(stderr) ?? [];
   expect((await site.cli(...command.split(' '))).exit).toBe(0);
 });
