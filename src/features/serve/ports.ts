@@ -21,6 +21,7 @@ import { createDeliveryWatch } from './jobs/delivery-watch.ts';
 import { createDryRunJob } from './jobs/dry-runs.ts';
 import { createLockRenewal } from './jobs/locks.ts';
 import { readBackServedNode } from './jobs/read-back.ts';
+import { createRepair } from './jobs/repair.ts';
 import { createRestoreTests } from './jobs/restore-tests.ts';
 import { createRetiredNodeCare } from './jobs/retired.ts';
 import type { ServePorts } from './scheduler/ports.ts';
@@ -84,6 +85,7 @@ export async function prepareServe(base: Context, recordFailure?: FailureRecorde
       ].includes(true),
     retired: createRetiredNodeCare(ctx, recordFailure),
     audit: createAuditJob(ctx, recordFailure),
+    repair: createRepair(ctx),
     dryRuns: createDryRunJob(ctx, nodes),
     assess: async () => {
       // A new pod starts before it can know that the old one has ended.

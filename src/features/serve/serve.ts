@@ -113,12 +113,12 @@ async function prepareSchedules(ctx: Context, metrics?: ServeMetrics): Promise<S
   const { nodes, ports } = await prepareServe(ctx);
   const now = ctx.clock.now();
   for (const node of nodes) {
-    const { name, schedule, readSchedule } = node;
+    const { name, readSchedule } = node;
+    const { enabled, schedule } = await readCurrentSchedule(node, now, ports.log);
     if (readSchedule !== undefined) {
-      const { enabled } = await readCurrentSchedule(node, now, ports.log);
       logProgress(
         ctx,
-        `${name}: scheduled backups are ${enabled ? 'enabled' : 'not enabled'} (see \`ledgerhold nodes\`)`,
+        `${name}: scheduled backups are ${enabled ? 'enabled' : 'not enabled'} (see \`ledgerhold nodes list\`)`,
       );
     }
     logProgress(ctx, `${name}: last due ${toSlot(schedule.last(now))}, next ${toSlot(schedule.next(now))}`);

@@ -4,10 +4,7 @@ export const ethereum: LedgerEntry = {
   protocols: ['ethereum', 'tessera'],
   load: {
     checks: async () => (await import('./checks/hooks.ts')).ethereumChecks,
-    restore: async () => ({
-      ...(await import('./restore/hooks.ts')).ethereumRestore,
-      isSameChain: (await import('./restore/same-node.ts')).isSameChainNode,
-    }),
+    restore: async () => (await import('./restore/hooks.ts')).ethereumRestore,
     setup: async () => (await import('./setup/hooks.ts')).ethereumSetup,
   },
 };

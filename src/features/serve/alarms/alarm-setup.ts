@@ -109,6 +109,7 @@ async function restoreAlarmsForRecordedFailures(
 ): Promise<void> {
   for (const { name } of nodes) {
     const payloads = getChainCompanionNode(requireNamedOrOnlyNode(ctx.config, name));
+    // oxlint-disable-next-line ledgerhold/no-dropped-failure -- an alarm that is not taken over is raised again by the next failure
     const failed = (await findLastFailure(ctx, name)) ?? (payloads && (await findLastFailure(ctx, payloads.name)));
     // No notification was sent for an interruption or a killed process.
     if (failed === undefined || [Interrupted.name, PROCESS_GONE].includes(failed.error)) continue;

@@ -3,10 +3,12 @@ import { checkRestoredChain } from './check.ts';
 import { testChain } from './drill.ts';
 import { AncientFolderNotEmpty, DatadirNotEmpty } from './errors.ts';
 import { planChainRestore } from './plan.ts';
+import { isSameChainNode } from './same-node.ts';
 import { buildChainRecovery } from './steps.ts';
 import { chainTarget, requireDatadir } from './target.ts';
 
 export const ethereumRestore: RestoreLedger = {
+  isSameChain: isSameChainNode,
   own: {
     openBackup: (vault, node, set) => ({
       plan: (ctx, request) => planChainRestore(ctx, request, node, vault, set),

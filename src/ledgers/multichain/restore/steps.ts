@@ -8,10 +8,9 @@ import { commandsOrPerson, defineStopStep } from '#features/restore/deployment/c
 import type { RecoveredNode } from '#features/restore/deployment/node.ts';
 import { assertMaySetAside } from '#features/restore/shared/fresh-identity.ts';
 import { buildDataStep } from '#features/restore/steps/data.ts';
-import { hasPart, setAside, type WalletRecovery, withFolderOwner } from '#features/restore/steps/wallet.ts';
+import { hasPart, setAside, type WalletRecovery } from '#features/restore/steps/wallet.ts';
 import { readTip } from '#protocols/multichain/chain.ts';
 import { readNodeState } from '#protocols/multichain/fence/other-nodes.ts';
-import { getDataFolder, type MultiChainNode } from '#protocols/multichain/schema.ts';
 import {
   requireAlive,
   requireDown,
@@ -23,7 +22,7 @@ import {
   requirePrepared,
 } from './conditions.ts';
 import { buildMakeRoomStep, prepareFolder, releaseFolder } from './folder.ts';
-import { type NewNode, openNode } from './node.ts';
+import { findDataFolder, type NewNode, openNode } from './node.ts';
 
 const GIVE_UP_LATE_BLOCKS = byHand(
   'if it lacks the backup’s last block and no other node has that, set `lostBlock` in the config, and start this run again',
@@ -31,9 +30,9 @@ const GIVE_UP_LATE_BLOCKS = byHand(
 );
 
 /** The node at the config's address gets the keys: a new one, a replica or the standby. It mines only once it has the chain. */
-export const buildMultiChainSteps: WalletRecovery = (source, set, { name, prepared, control }) => {
-  const folder =
-    source.testFolder ?? source.options?.datadir ?? (prepared && getDataFolder(prepared.node as MultiChainNode));
+export const buildMultiChainSteps: WalletRecovery = (source, set, recovered) => {
+  const { name, control } = recovered;
+  const folder = findDataFolder(source, recovered);
   const chain = quoteShellArg(set.manifest.facts['keys.chain'] ?? 'CHAIN');
   const node = openNode(set, folder);
   const data = buildDataStep(source, set);
@@ -103,7 +102,7 @@ export const buildMultiChainSteps: WalletRecovery = (source, set, { name, prepar
         const rpc = await node.openRpc(run);
         run.notes.set(MINING_RESUMED_HEIGHT, (await readTip(rpc)).height);
         run.notes.set(MINING_RESUMED_AT, run.ctx.clock.now());
-        if (folder !== undefined) await releaseFolder(folder);
+        if (folder !== undefined) await releaseFolder(folder, await node.readKeys(run));
         // It may be another node's standby.
         if ((await node.readKeys(run)).node['miningpaused'] !== true) return rpc.callOnce('resume', ['mining']);
         run.ctx.report({
@@ -169,7 +168,7 @@ function buildFolderSteps(node: NewNode, folder: string, control: RecoveredNode[
       if (await node.isRunning(run)) return;
       if (await confirmFreshFolder(run, node)) await setAside(run, [folder]);
       const job = { live: node.connect(run), set, keys: await node.readKeys(run) };
-      await withFolderOwner(folder, () => prepareFolder(run, folder, job));
+      await prepareFolder(run, folder, job);
     },
     test: {
       name: 'prepare the data folder',
