@@ -6,7 +6,9 @@ import { mapConcurrent } from '#io/async/map-concurrent.ts';
 import { DatabaseUnavailable } from '#io/postgres/errors.ts';
 import { admitsNoClient } from '#io/postgres/failures.ts';
 import { type Context, findConfiguredContext } from '../../shared/context.ts';
+import type { GroupSteps } from '../contracts/groups.ts';
 import type { KindSteps, Recovering } from '../contracts/kind.ts';
+import type { LedgerNeeds } from '../contracts/ledger.ts';
 import type { Recovery, RunCondition, RunState, Step, StepSource } from '../contracts/recovery.ts';
 import { commandsOrPerson } from '../deployment/control.ts';
 import { listClients, type RecoveredNode, readPlannedSet, resolveRecoveredNode } from '../deployment/node.ts';
@@ -37,83 +39,42 @@ import { describeEffort, summarizeRecovery } from './summary.ts';
 export async function buildDatabaseRecovery(source: StepSource, plan: DatabasePlan): Promise<Recovery> {
   const { sets, nodes } = await resolveRecoveredNodes(source, plan);
   const names = nodes.map(({ name }) => name);
-  const backups = await buildBackupSteps(source, plan.stored, names, async (run, node) => {
-    for (const each of kinds) await each.beforeBackup?.(run, node);
-  });
-  const needs = await buildLedgerNeeds(source, plan, nodes);
-  const down = nodes.toReversed().map(requireDown);
-  // A node that waits for its lost database shows no sign, and writes as soon as that is back.
-  const heldDown = down.map((each) => ({ ...each, isPartial: true }));
-  const guardActs = (some: readonly Step[]) =>
-    some.flatMap((step) => (step.requires === undefined ? step : guardSteps(heldDown, [step])));
   const recovering: Recovering = {
     source,
     plan,
     sets,
     nodes,
-    down: heldDown,
+    // A node that waits for its lost database shows no sign, and writes as soon as that is back.
+    down: nodes.toReversed().map((node) => ({ ...requireDown(node), isPartial: true })),
     reviewPoints: (isBegun) => buildPointSteps(source, plan, isBegun),
   };
+
+  const backups = await buildBackupSteps(source, plan.stored, names, async (run, node) => {
+    for (const each of kinds) await each.beforeBackup?.(run, node);
+  });
+  const needs = await buildLedgerNeeds(source, plan, nodes);
   const kinds = await mapConcurrent(
     RESTORE_KINDS,
     async (kind): Promise<KindSteps> => kind.buildSteps?.(recovering) ?? {},
   );
-  const late = listLateWriteConditions(recovering);
-  const otherStops = kinds.flatMap((each) => each.stop ?? []);
-  const neighbors = buildNeighborGuards(recovering, otherStops);
-  const guardSwitch = (step: Step): Step =>
-    step.requires === undefined
-      ? step
-      : { ...step, requires: [...step.requires, ...neighbors.unswitched, ...late.unswitched] };
-  const serving = [...kinds.flatMap((each) => each.restored ?? []), ...nodes.flatMap(listServerConditions)];
-  const restored = [...serving, ...sets.map(requireInPlace)];
-  const ready = [
-    ...restored,
-    ...kinds.flatMap((each) => each.ready ?? []),
-    ...late.switched,
-    ...neighbors.restored,
-    ...listPositionConditions(plan, nodes),
-  ];
-  const { start, moving } = buildStartupSteps(nodes, plan);
   const groups = await buildGroupSteps(source, plan, nodes);
-  const compare = addLedgerNotes(buildCompareSteps(source, plan, plan.file, nodes), needs);
-  const steps: Step[] = [
-    ...kinds.flatMap((each) => each.check ?? []),
-    ...buildPlanSteps(source, sets),
-    ...needs.flatMap(({ version }) => version.map((step) => ({ ...step, phase: 'check' as const }))),
-    backups.pause,
-    ...otherStops,
-    ...nodes.toReversed().map(buildStopStep),
-    ...kinds.flatMap((each) => each.restore ?? []),
-    ...guardActs(nodes.flatMap((node) => buildStorageSteps(kinds, node))),
-    ...kinds.flatMap((each) => each.prepare ?? []),
-    ...guardSteps(
-      [...heldDown, ...late.unswitched, ...serving],
-      sets.map((set) => buildDataStep(source, set)),
-    ),
-    ...needs.flatMap(({ databases }) => databases),
-    ...guardSteps([...down, ...restored], [...compare, ...kinds.flatMap((each) => each.archive ?? [])]),
-    ...kinds.flatMap((each) => each.switch ?? []).map(guardSwitch),
-    ...guardSteps([...down, ...ready], [...needs.flatMap(({ beforeStart }) => beforeStart), ...groups.compare]),
-    ...guardSteps(ready, [...groups.surroundStart(start), ...moving]),
-    ...guardSteps(
-      [...ready, ...nodes.map(requireAlive)],
-      [...kinds.flatMap((each) => each.backup ?? []), ...addReadinessSteps(backups.resume, needs)],
-    ),
-  ].map(groups.amend);
+  const late = listLateWriteConditions(recovering);
+  const neighbors = buildNeighborGuards(recovering, collect(kinds, 'stop'));
+
+  const steps = listSteps({ ...recovering, backups, needs, kinds, groups, late, neighbors });
   const { after, listSettled } = selectClosingItems(plan.advice, nodes, steps);
   const { summary, loses, overview, cleanUp } = summarizeRecovery(recovering);
-  const notices = needs.flatMap((each) => each.notices);
+  const notices = collect(needs, 'notices');
   return {
     nodes: names,
     overview,
-    summary: [...summary, ...kinds.flatMap((each) => each.summary ?? []), ...(await describeEffort(source, nodes))],
-    facts: [...needs.flatMap(({ facts }) => facts), ...notices.map(({ message }) => message)],
+    summary: [...summary, ...collect(kinds, 'summary'), ...(await describeEffort(source, nodes))],
+    facts: [...collect(needs, 'facts'), ...notices.map(({ message }) => message)],
     notices,
     loses,
     preconditions: [
       ...nodes.flatMap(listProbeConditions),
-      ...kinds.flatMap((each) => each.preconditions ?? []),
+      ...collect(kinds, 'preconditions'),
       ...nodes.flatMap(listClientConditions),
       ...neighbors.first,
       ...late.first,
@@ -124,7 +85,7 @@ export async function buildDatabaseRecovery(source: StepSource, plan: DatabasePl
       // The items of a node's plan cover the waits. A plan that restores only servers has none.
       ...describeAfterStart(plan.advice.length === 0 ? plan : { ...plan, waits: [] }),
       ...after,
-      ...kinds.flatMap((each) => each.after ?? []),
+      ...collect(kinds, 'after'),
       ...describeUnseenMediators(nodes),
       ...groups.after,
     ],
@@ -134,6 +95,102 @@ export async function buildDatabaseRecovery(source: StepSource, plan: DatabasePl
     listFindings: combineFindings(needs),
   };
 }
+
+/** Everything that adds steps or conditions to a recovery. */
+interface Contributions extends Recovering {
+  readonly backups: Awaited<ReturnType<typeof buildBackupSteps>>;
+  readonly needs: readonly LedgerNeeds[];
+  readonly kinds: readonly KindSteps[];
+  readonly groups: GroupSteps;
+  readonly late: ReturnType<typeof listLateWriteConditions>;
+  readonly neighbors: ReturnType<typeof buildNeighborGuards>;
+}
+
+/** The order of a recovery. Each row has steps, and the conditions that must hold before each of them. */
+function listSteps(all: Contributions): Step[] {
+  const { source, plan, sets, nodes, backups, needs, kinds, groups } = all;
+  const guard = listGuards(all);
+  const { start, moving } = buildStartupSteps(nodes, plan);
+
+  const versions = collect(needs, 'version').map((step): Step => ({ ...step, phase: 'check' }));
+  const stops = nodes.toReversed().map(buildStopStep);
+  const storage = nodes.flatMap((node) => buildStorageSteps(kinds, node));
+  const data = sets.map((set) => buildDataStep(source, set));
+  const compare = addLedgerNotes(buildCompareSteps(source, plan, plan.file, nodes), needs);
+
+  const order: (readonly Step[])[] = [
+    // Check, while the nodes still run.
+    collect(kinds, 'check'),
+    buildPlanSteps(source, sets),
+    versions,
+
+    // Stop.
+    [backups.pause],
+    collect(kinds, 'stop'),
+    stops,
+
+    // Restore whole servers, then volumes, then databases.
+    collect(kinds, 'restore'),
+    guardActs(storage, { before: all.down }),
+    collect(kinds, 'prepare'),
+    guardSteps(guard.load, data),
+    collect(needs, 'databases'),
+
+    // Compare the restored data, and lead the nodes to it.
+    guardSteps(guard.compare, compare),
+    guardSteps(guard.compare, collect(kinds, 'archive')),
+    guardActs(collect(kinds, 'switch'), { after: guard.switch }),
+    guardSteps(guard.beforeStart, collect(needs, 'beforeStart')),
+    guardSteps(guard.beforeStart, groups.compare),
+
+    // Start.
+    guardSteps(guard.start, groups.surroundStart(start)),
+    guardSteps(guard.start, moving),
+
+    // Back up the running nodes.
+    guardSteps(guard.running, collect(kinds, 'backup')),
+    guardSteps(guard.running, addReadinessSteps(backups.resume, needs)),
+  ];
+  return order.flat().map(groups.amend);
+}
+
+/** The conditions of each stage, in the order in which they are read. */
+function listGuards({ plan, sets, nodes, down: heldDown, kinds, late, neighbors }: Contributions) {
+  const down = nodes.toReversed().map(requireDown);
+  const serving = [...collect(kinds, 'restored'), ...nodes.flatMap(listServerConditions)];
+  const restored = [...serving, ...sets.map(requireInPlace)];
+  const ready = [
+    ...restored,
+    ...collect(kinds, 'ready'),
+    ...late.switched,
+    ...neighbors.restored,
+    ...listPositionConditions(plan, nodes),
+  ];
+
+  return {
+    load: [...heldDown, ...late.unswitched, ...serving],
+    compare: [...down, ...restored],
+    switch: [...neighbors.unswitched, ...late.unswitched],
+    beforeStart: [...down, ...ready],
+    start: ready,
+    running: [...ready, ...nodes.map(requireAlive)],
+  };
+}
+
+/** Joins one list of each kind of backup, or of each node's ledger. */
+const collect = <Key extends string, Share extends Partial<Record<Key, readonly unknown[]>>>(
+  shares: readonly Share[],
+  key: Key,
+): NonNullable<Share[Key]>[number][] => shares.flatMap((share): readonly unknown[] => share[key] ?? []);
+
+/** Adds conditions only to the steps that change data, which are those that have `requires`. */
+const guardActs = (
+  steps: readonly Step[],
+  { before = [], after = [] }: Partial<Record<'before' | 'after', readonly RunCondition[]>>,
+): Step[] =>
+  steps.map((step) =>
+    step.requires === undefined ? step : { ...step, requires: [...before, ...step.requires, ...after] },
+  );
 
 export async function resolveRecoveredNodes(
   source: StepSource,
