@@ -24,12 +24,15 @@ export interface ClientScope {
 /** Our own connections have this name. They write only to a staging database. */
 const OWN_APPLICATION_NAME = 'ledgerhold';
 
+/** Our console and scheduler connect for a moment, and a rename waits this long for them. A backup stays longer. */
+const BRIEF_SECONDS = 5;
+
 /** More clients would not fit in a message. */
 const MAX_CLIENTS = 10;
 
 /**
  * Lists at most ten clients of a database: those that may write first, then the oldest. The callback connects to that
- * database, because table privileges can only be queried from inside it.
+ * database, because table privileges can only be queried from inside it. Our own connections count only once they last.
  */
 export async function listDatabaseClients(
   session: Session,
@@ -37,7 +40,7 @@ export async function listDatabaseClients(
   connect: () => Promise<OwnedSession>,
   { blocksRename = false }: ClientScope = {},
 ): Promise<DatabaseClient[]> {
-  // For other users' sessions, an ordinary user sees only database and user; everything else is null. Processes of the
+  // For other users' sessions, an ordinary user sees database, user and program; the rest is null. Processes of the
   // server have no user. RDS and RDS Proxy watch a database under users of their own.
   const rows = await session.queryRows(
     `SELECT usename, backend_type, CASE WHEN backend_type LIKE 'logical replication%'
@@ -49,6 +52,8 @@ export async function listDatabaseClients(
        AND (backend_type = 'client backend' OR backend_type LIKE 'logical replication%'
          OR backend_type IS NULL AND usename IS NOT NULL)
        AND usename NOT IN ('rdsadmin', 'rdsproxyadmin')
+       AND (application_name = '${OWN_APPLICATION_NAME}'
+         AND backend_start > clock_timestamp() - interval '${BRIEF_SECONDS} s') IS NOT TRUE
      ORDER BY backend_start`,
   );
   // Connecting for our own sessions would leave another one for the next call to find.
@@ -56,6 +61,8 @@ export async function listDatabaseClients(
   const readers = hasOthers ? await listReadOnlyUsers(connect) : [];
   const clients = rows.map(([user, type, program, address, since, writing]) => {
     const isWriting = writing === 't';
+    const ours = program === OWN_APPLICATION_NAME;
+    if (type === null && ours) return { text: `${program} (user ${user})`, program, mayWrite: false, ours, isWriting };
     if (type === null) {
       const mayWrite = !readers.includes(user ?? '');
       return {
@@ -65,7 +72,6 @@ export async function listDatabaseClients(
         isWriting,
       };
     }
-    const ours = program === OWN_APPLICATION_NAME;
     const mayWrite = type !== 'client backend' || !(ours || readers.includes(user ?? ''));
     const from = address ?? 'a local socket';
     return {
