@@ -43,6 +43,8 @@ export function createEbsSnapshotOperations(createDeps: (region: string) => Ec2D
       });
       return unchecked;
     },
+    /** Rejects with `Ec2Refused` if the volume does not exist, and with `VolumeDetached` if it is not attached. */
+    describe: ({ ebs, region }: RegionalVolume) => fetchAttachedVolumes([ebs], createDeps(region)),
     /** Starts a snapshot of each volume. Both maps are keyed by component. See `startEbsSnapshots`. */
     cut: async (
       volumes: ReadonlyMap<string, RegionalVolume>,

@@ -42,7 +42,10 @@ export function buildKubernetesVolumeRestoreCommands(volume: LostVolume): Comman
       run: `${kubectl} patch pv "$(${kubectl} get ${pvc} -o jsonpath='{.spec.volumeName}')" -p ${keep}`,
       why: 'keep the old volume when its claim is deleted. If the claim is gone, skip this step and the next',
     },
-    { run: `${kubectl} delete ${pvc}`, why: 'delete the old claim' },
+    {
+      run: `${kubectl} delete ${pvc}`,
+      why: `delete the old claim. If it has grown since the backup, first write its size into ${file}`,
+    },
     { run: `${kubectl} apply -f ${quoteShellArg(file)}`, why: 'make the volume from its snapshot' },
     ...(isServer ? [{ run: '# start the PostgreSQL that uses it', why: 'the node itself must wait' }] : []),
   ];

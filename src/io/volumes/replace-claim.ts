@@ -10,18 +10,31 @@ import { ClaimMetadata, findClaimOperator, type RestoringClaim, Snapshot } from 
 const PLAN_ANNOTATION = 'ledgerhold/restore-plan';
 
 const RIGHTS = ['create persistentvolumeclaims', 'delete persistentvolumeclaims', 'patch persistentvolumes'];
+const BIND_RIGHTS = ['volumesnapshotcontents', 'volumesnapshots'].map(
+  (kind) => `create ${kind}.snapshot.storage.k8s.io`,
+);
 
 const CurrentClaim = z.object({
   metadata: ClaimMetadata,
-  spec: z.object({ volumeName: z.string().optional() }),
+  spec: z.object({
+    volumeName: z.string().optional(),
+    storageClassName: z.string().optional(),
+    resources: z.object({ requests: z.object({ storage: z.string() }) }).optional(),
+  }),
+  status: z.object({ capacity: z.object({ storage: z.string() }).optional() }).optional(),
 });
 
 export interface ClaimReplacement {
+  /** What the new claim takes from the present one instead of the backup, such as `the size 2Gi`. */
+  readonly adopted: readonly string[];
   /** Rejects with `ClaimNotReplaced` while a pod names the claim, because Kubernetes would not delete it. */
   assertUnused(): Promise<void>;
   /** Resolves to the name of the old PersistentVolume, which is kept, if there was one. */
   replace(signal: AbortSignal): Promise<string | undefined>;
 }
+
+export const describeClaim = (name: string, { adopted }: ClaimReplacement): string =>
+  `the claim ${name}${adopted.length === 0 ? '' : `, keeping ${adopted.join(' and ')}`}`;
 
 /**
  * Checks the rights and the snapshot for replacing a claim with `wanted`, and changes nothing. Undefined if this plan has
@@ -38,6 +51,11 @@ export async function prepareClaimReplacement(
   const find = <T>(kind: string, object: string, schema: z.ZodType<T>) =>
     kubectl.runJson(['get', kind, object, '--ignore-not-found'], schema.optional());
   const findClaim = () => find('persistentvolumeclaim', name, CurrentClaim);
+  const findDenied = async (rights: readonly string[]) => {
+    const allowed = await Promise.all(rights.map((right) => kubectl.isAllowed(right)));
+    return rights[allowed.indexOf(false)];
+  };
+
   const current = await findClaim();
   if (current?.metadata.annotations?.[PLAN_ANNOTATION] === plan) return undefined;
   const operator = findClaimOperator(current?.metadata);
@@ -46,20 +64,26 @@ export async function prepareClaimReplacement(
       `it belongs to ${operator}, whose operator would not use a new one`,
       `Have that operator restore the server from the volume snapshot ${spec.dataSource.name}, and then run \`ledgerhold restore apply\` without --replace-claims.`,
     );
-  const snapshot = await find('volumesnapshot', spec.dataSource.name, Snapshot);
+
+  const [snapshot, deniedForClaim] = await Promise.all([
+    find('volumesnapshot', spec.dataSource.name, Snapshot),
+    findDenied(RIGHTS),
+  ]);
   const handle = metadata.annotations['ledgerhold/snapshot-handle'];
   const retained = snapshot === undefined ? (await listRetainedContents(kubectl)).get(handle) : undefined;
   const isRetained = retained !== undefined;
-  for (const right of isRetained ? [...RIGHTS, 'create volumesnapshotcontents.snapshot.storage.k8s.io'] : RIGHTS) {
-    if (await kubectl.isAllowed(right)) continue;
-    throw refuse(`this account may not ${right}`, 'Grant that right. In the chart, set `rbac.restore: true`.');
-  }
+  const denied = deniedForClaim ?? (isRetained ? await findDenied(BIND_RIGHTS) : undefined);
+  if (denied !== undefined)
+    throw refuse(`this account may not ${denied}`, 'Grant that right. In the chart, set `rbac.restore: true`.');
   if (!isRetained && snapshot?.status?.readyToUse !== true)
     throw refuse(
       `the volume snapshot ${spec.dataSource.name} is gone or not ready`,
       `${snapshot === undefined ? 'Make' : 'Run this again when it is ready, or make'} a plan for another backup.`,
     );
+
+  const { adopted, ...present } = adoptPresentStorage(wanted, current);
   return {
+    adopted,
     async assertUnused() {
       const pod = (await listPods(name, kubectl)).find(({ hasClaim }) => hasClaim);
       if (pod) throw refuse(`it is used by the pod ${pod.name}`, 'Scale its owner to 0, then run this again.');
@@ -75,9 +99,40 @@ export async function prepareClaimReplacement(
         await sleep(1000, undefined, { signal }).catch(() => signal.throwIfAborted());
       }
       const annotations = { ...metadata.annotations, [PLAN_ANNOTATION]: plan };
-      const marked = { ...wanted, metadata: { ...metadata, annotations } };
+      const marked = { ...wanted, ...present, metadata: { ...metadata, annotations } };
       await kubectl.runJson(['create', '--filename=-'], z.object({}), marked);
       return old;
     },
   };
+}
+
+/** A node that catches up needs its present size again. A snapshot fits every storage class of its driver. */
+function adoptPresentStorage({ metadata, spec }: RestoringClaim, current: z.infer<typeof CurrentClaim> | undefined) {
+  const adopted: string[] = [];
+  const next = { ...spec };
+
+  // While a claim is being expanded, its request is larger than its capacity.
+  const sizes = [current?.spec.resources?.requests.storage, current?.status?.capacity?.storage];
+  const [storage] = sizes.filter((size) => size !== undefined).sort((a, b) => parseBytes(b) - parseBytes(a));
+  if (storage !== undefined && parseBytes(storage) > parseBytes(spec.resources.requests.storage)) {
+    next.resources = { requests: { storage } };
+    adopted.push(`the size ${storage}`);
+  }
+
+  const storageClass = current?.spec.storageClassName;
+  const driver = current?.metadata.annotations?.['volume.kubernetes.io/storage-provisioner'];
+  if (storageClass && storageClass !== spec.storageClassName && driver === metadata.annotations['ledgerhold/driver']) {
+    next.storageClassName = storageClass;
+    adopted.push(`the storage class ${storageClass}`);
+  }
+  return { spec: next, adopted };
+}
+
+/** A quantity of Kubernetes, such as `1536Mi`, `2G` or `1e9`. The API server writes `1.1Gi` in thousandths, with `m`. */
+function parseBytes(quantity: string): number {
+  const [, number, unit, binary] = /^([\d.]+)([kKMGTPEm])(i)?$/.exec(quantity) ?? [];
+  if (unit === undefined) return Number(quantity);
+
+  const power = unit === 'm' ? -1 : 'KMGTPE'.indexOf(unit.toUpperCase()) + 1;
+  return Number(number) * (binary === undefined ? 1000 : 1024) ** power;
 }

@@ -15,7 +15,7 @@ const WANTED = {
     namespace: 'canton',
     annotations: { 'ledgerhold/snapshot-handle': 'snap-1', 'ledgerhold/driver': 'disk' },
   },
-  spec: { dataSource: { name: 'backup-1' } },
+  spec: { dataSource: { name: 'backup-1' }, storageClassName: 'old', resources: { requests: { storage: '2Gi' } } },
 } as RestoringClaim;
 
 /** Answers `get KIND` from `objects`. A new VolumeSnapshot is ready at once. */
@@ -54,6 +54,36 @@ test('a snapshot that has outlived its namespace is bound again before its claim
   await expect(prepareClaimReplacement(WANTED, 'plan', openCluster(listContents('other')).kubectl)).rejects.toThrow(
     'is gone',
   );
+});
+
+test.each([
+  ['has grown', '10Gi', '10Gi', 'disk', '10Gi', 'new'],
+  ['is being expanded', '1T', '2Gi', 'disk', '1T', 'new'],
+  ['was given more than it asked for', '1Gi', '2200M', 'disk', '2200M', 'new'],
+  ['is smaller, and of another driver', '1181116006400m', '2000Mi', 'other', '2Gi', 'old'],
+])(
+  'a claim that %s comes back as it is needed now',
+  async (_, request, capacity, driver, storage, storageClassName) => {
+    const persistentvolumeclaim = {
+      metadata: { annotations: { 'volume.kubernetes.io/storage-provisioner': driver } },
+      spec: { storageClassName: 'new', resources: { requests: { storage: request } } },
+      status: { capacity: { storage: capacity } },
+    };
+    const objects: Record<string, object> = { persistentvolumeclaim, volumesnapshot: { status: { readyToUse: true } } };
+    const { kubectl, created } = openCluster(objects);
+    const remove = async (kind: string) => void Reflect.deleteProperty(objects, kind);
+
+    await (await prepareClaimReplacement(WANTED, 'plan', { ...kubectl, remove }))?.replace(AbortSignal.any([]));
+
+    expect(created).toMatchObject([{ spec: { storageClassName, resources: { requests: { storage } } } }]);
+  },
+);
+
+test('a snapshot that must be bound again needs the right to create it', async () => {
+  const { kubectl } = openCluster(listContents('snap-1'));
+  const isAllowed = async (right: string) => !right.startsWith('create volumesnapshots.');
+
+  await expect(prepareClaimReplacement(WANTED, 'plan', { ...kubectl, isAllowed })).rejects.toThrow('may not create');
 });
 
 test.each([

@@ -103,6 +103,7 @@ await replaceExports('local/keys/key-file-signer', { createKeyFileSigner: async 
 await replaceExports('features/shared/vaults', { openVault, openWritableVault: openVault, openPlanVault: openVault });
 export const { prepareReplacements } = await import('#features/restore/kinds/volume/claims.ts');
 const claim = {
+  adopted: [],
   assertUnused: async () => {
     if (lab.isClaimUsed) throw new Error('a pod uses the claim');
   },

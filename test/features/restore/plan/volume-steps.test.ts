@@ -25,7 +25,7 @@ const facts = {
 };
 
 /** The commands for these components. `volume`: what the config says of the participant's now. */
-function commands(components: readonly string[], volume?: object): string[] {
+function commands(components: readonly string[], volume?: object, present?: EbsVolume): string[] {
   const parts = components.map((component) => ({ component }));
   const plan = { id: 'plan', set: 'node-1/1', components: parts };
   const node = { name: 'node-1', protocol: 'canton', components: { participant: { postgres: { volume } } } };
@@ -38,6 +38,7 @@ function commands(components: readonly string[], volume?: object): string[] {
     },
     volume && (node as unknown as SetNode),
     (component) => `get ${component}`,
+    present && new Map([[present.id, present]]),
   );
   return listDirections(steps, 'stop').map(({ run }) => run);
 }
@@ -57,6 +58,18 @@ test.each([[['participant', 'sequencer']], [['sequencer', 'participant']]])(
 
 test('a restore detaches the node’s current EBS volume, even if another one was backed up', () => {
   expect(detached({ ebs: 'vol-0000000b', region })).toBe('vol-0000000b');
+});
+
+test.each([
+  [900, 900],
+  [100, 500],
+])('a new EBS volume gets the place and type of the present one of %i GiB, and %i GiB', (gibibytes, size) => {
+  const present = { ...captured, id: 'vol-0000000b', zone: 'eu-central-1b', type: 'gp3', instance: 'i-2', gibibytes };
+
+  const runs = commands(['participant'], { ebs: present.id, region }, present).join('\n');
+
+  expect(runs).toContain(`zone eu-central-1b --snapshot-id snap-00000001 --size ${size} --volume-type gp3`);
+  expect(runs).toMatch(/attach-volume .* --instance-id i-2 /);
 });
 
 test.each([

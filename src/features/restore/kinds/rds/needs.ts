@@ -141,7 +141,7 @@ async function planNeeds(planning: Planning, options: RdsOptions, ties: readonly
   const offer = await queryVersionOffer(planning.target);
   if (offer.state === 'replaced') planning.notices.push({ code: 'VERSION_RETIRED', message: offer.note });
 
-  // A database that takes the name of a stack's database also takes its settings, key and size.
+  // A database that takes the name of a stack's database also takes its settings and key.
   const { facts } = present;
   const inStack = takesName ? facts : undefined;
   const { version } = restored;
@@ -159,11 +159,9 @@ async function planNeeds(planning: Planning, options: RdsOptions, ties: readonly
 
   const replaces = takesName ? await describeReplaced(planning) : undefined;
 
-  const gibibytes = inStack?.gibibytes ?? 0;
   return {
-    settings,
+    ...adoptGrownStorage(snapshot.allocatedGibibytes, settings, facts),
     changesVersion,
-    ...(gibibytes > snapshot.allocatedGibibytes && { gibibytes }),
     ...(key && { key }),
     ...(secret && { secret }),
     ...(replaces && { replaces }),
@@ -222,6 +220,21 @@ function adoptSettings(
     securityGroups,
     ...(subnetGroup && { subnetGroup }),
     ...(port !== undefined && { port }),
+  };
+}
+
+/** A node that catches up needs its present size again. The IOPS go with it, because RDS limits their ratio. */
+function adoptGrownStorage(
+  backedUp: number,
+  settings: SourceSettings,
+  present: RdsSourceFacts | undefined,
+): Pick<PlannedDatabase, 'settings' | 'gibibytes'> {
+  if (present?.gibibytes === undefined || present.gibibytes <= backedUp) return { settings };
+
+  const { storageType, iops, storageThroughput, maxStorageGibibytes } = present.settings;
+  return {
+    gibibytes: present.gibibytes,
+    settings: { ...settings, storageType, iops, storageThroughput, maxStorageGibibytes },
   };
 }
 

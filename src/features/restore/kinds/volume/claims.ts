@@ -3,6 +3,7 @@ import type { RestorePlan } from '#core/restore/plan.ts';
 import type { Context } from '#features/shared/context.ts';
 import { listNodeVolumes } from '#features/shared/inventory/node-snapshots.ts';
 import { UsageError } from '#features/shared/usage-error.ts';
+import { mapConcurrent } from '#io/async/map-concurrent.ts';
 import { createKubectl } from '#io/volumes/kubectl.ts';
 import { type ClaimReplacement, prepareClaimReplacement } from '#io/volumes/replace-claim.ts';
 import { RestoringClaim, VOLUME_CLAIM } from '#io/volumes/snapshot.ts';
@@ -24,8 +25,8 @@ export async function prepareReplacements(
     wanted.set(`${claim.metadata.namespace}/${claim.metadata.name}`, claim);
   }
   if (wanted.size === 0) throw new UsageError('the plan restores no claim', 'Leave --replace-claims out.');
-  const replacements = new Map<string, ClaimReplacement>();
-  for (const [name, claim] of wanted) {
+
+  const replacements = await mapConcurrent(wanted, async ([name, claim]) => {
     const volume = node && listNodeVolumes(node).find((each) => formatVolumeLocation(each) === name);
     if (volume === undefined || 'ebs' in volume)
       throw new PlanOutdated(`the config does not name the claim ${name}`, 'Name it there, or run the plan’s steps.');
@@ -34,7 +35,7 @@ export async function prepareReplacements(
       plan.createdAt,
       createKubectl(volume, ctx.childEnv, ctx.signal),
     );
-    if (replacement !== undefined) replacements.set(name, replacement);
-  }
-  return replacements;
+    return replacement === undefined ? [] : [[name, replacement] as const];
+  });
+  return new Map(replacements.flat());
 }

@@ -85,7 +85,7 @@ export function buildEbsVolumeReplacementCommands({
       'the next backups must take the new volume, and refuse the old one',
     ),
     byHand(
-      `mount it where the old one was${isServer ? ', and start the PostgreSQL that uses it' : ''}`,
+      `mount it where the old one was, grow its file system if the volume is larger${isServer ? ', and start the PostgreSQL that uses it' : ''}`,
       'the node itself must wait',
     ),
   ];

@@ -1,6 +1,7 @@
 import { parseConnection } from '#io/postgres/connection.ts';
 import { DatabaseUnavailable } from '#io/postgres/errors.ts';
 import { openSession } from '#io/postgres/sessions/session.ts';
+import { describeClaim } from '#io/volumes/replace-claim.ts';
 import { pause } from '#local/timers.ts';
 import type { SetJob } from '../../contracts/target.ts';
 import { FenceMissing } from '../../shared/errors.ts';
@@ -21,14 +22,17 @@ export async function replaceClaims(job: SetJob): Promise<void> {
   const report = (message: string) => ctx.report({ type: 'progress', message });
   await verifyCurrentSet(plan, options);
   const replacements = await prepareReplacements(ctx, plan, job.prepared.node, options);
-  if (request.dryRun === true) return replacements.forEach((_, claim) => report(`Would replace the claim ${claim}.`));
+  if (request.dryRun === true)
+    return replacements.forEach((each, claim) => report(`Would replace ${describeClaim(claim, each)}.`));
   if (options.fencedBy === undefined) throw new FenceMissing(plan.node);
   for (const { assertUnused } of replacements.values()) await assertUnused();
   await options.assertNoFork?.();
   await options.onBegin?.();
-  for (const [claim, { replace }] of replacements) {
-    const old = await replace(ctx.signal);
-    report(`Replaced the claim ${claim}.${old === undefined ? '' : ` Its old volume ${old} is kept.`}`);
+  for (const [claim, replacement] of replacements) {
+    const old = await replacement.replace(ctx.signal);
+    report(
+      `Replaced ${describeClaim(claim, replacement)}.${old === undefined ? '' : ` Its old volume ${old} is kept.`}`,
+    );
   }
 }
 

@@ -4,11 +4,12 @@ import type { Command } from '#core/restore/plan.ts';
 import { DONE, notDone } from '#core/restore/steps.ts';
 import { buildKubernetesVolumeRestoreCommands } from '#core/restore/volumes.ts';
 import { CLAIM_FACT, getVolumeSnapshotId } from '#core/sets/volumes.ts';
-import { findEbsVolume, parseEbsSnapshotId } from '#core/sets/volumes-ebs.ts';
+import { type EbsVolume, findEbsVolume, parseEbsSnapshotId } from '#core/sets/volumes-ebs.ts';
 import { openDecryption } from '#features/shared/decryption.ts';
 import { getDatabaseVolumes, listNodeVolumes } from '#features/shared/inventory/node-snapshots.ts';
 import { openPlanVault } from '#features/shared/vaults.ts';
 import { listNonDatabaseComponents } from '#protocols/registry.ts';
+import type { Volume } from '#protocols/schema/volumes.ts';
 import type { PlannedSet, Step } from '../../contracts/recovery.ts';
 import { requireStillDone } from '../../shared/conditions.ts';
 import { prepareReplacements } from './claims.ts';
@@ -16,12 +17,13 @@ import { buildEbsVolumeReplacementCommands } from './ebs-steps.ts';
 
 /**
  * The steps that create volumes from their snapshots. `formatExtractCommand` formats the command that writes a
- * component's artifact to a file.
+ * component's artifact to a file. `present`: the EBS volumes of the config that could be read, by id.
  */
 export function buildVolumeSteps(
   { plan, file: planFile, manifest }: PlannedSet,
   node: SetNode | undefined,
   formatExtractCommand: (component: string, file: string) => string,
+  present: ReadonlyMap<string, EbsVolume> = new Map(),
 ): Step[] {
   const bySnapshot = Map.groupBy(plan.components, ({ component }) => getVolumeSnapshotId(manifest, component));
   const steps = [...bySnapshot].map(([snapshot, parts], at) => {
@@ -30,11 +32,13 @@ export function buildVolumeSteps(
     if (snapshot === undefined) return { checks: [], changes: [] };
     const isServer = manifest.facts[`${component}.server`] !== undefined;
     const ebs = parseEbsSnapshotId(snapshot);
-    const volume = findEbsVolume(manifest, component);
-    if (ebs !== undefined && volume !== undefined) {
+    const backedUp = findEbsVolume(manifest, component);
+    if (ebs !== undefined && backedUp !== undefined) {
       const file = `${component}-volume-${manifest.seq}.txt`;
       const made = { file, token: `${plan.id}-${at}`, name: `${component} of ${plan.set}` };
-      const old = findCurrentEbsVolume(node, components, volume.region) ?? volume.id;
+      const now = findConfiguredVolume(node, components);
+      const old = now !== undefined && 'ebs' in now && now.region === backedUp.region ? now.ebs : backedUp.id;
+      const volume = adoptPresentVolume(backedUp, present.get(old));
       return splitAfterSnapshotCheck(
         buildEbsVolumeReplacementCommands({ ...made, volume, old, snapshot: ebs.snapshot, components, isServer }),
         ebs.snapshot,
@@ -99,16 +103,17 @@ function splitAfterSnapshotCheck(
   return { checks: steps.slice(0, seen), changes: steps.slice(seen) };
 }
 
-/** Finds the components' current volume id in the config: a restore may have replaced the volume since the capture. */
-function findCurrentEbsVolume(
-  node: SetNode | undefined,
-  components: readonly string[],
-  region: string,
-): string | undefined {
+/** The components' volume as the config names it now. A restore or a move may have replaced that of the backup. */
+export function findConfiguredVolume(node: SetNode | undefined, components: readonly string[]): Volume | undefined {
   if (node === undefined) return undefined;
   const fetched = listNonDatabaseComponents(node).map(({ component, volume }) => [component, volume] as const);
-  const [, now] = [...fetched, ...getDatabaseVolumes(node)].find(([component]) => components.includes(component)) ?? [];
-  return now !== undefined && 'ebs' in now && now.region === region ? now.ebs : undefined;
+  return [...fetched, ...getDatabaseVolumes(node)].find(([component]) => components.includes(component))?.[1];
+}
+
+/** A new volume takes the place, type and size of the present one. Only its key is always that of the snapshot. */
+function adoptPresentVolume(backedUp: EbsVolume, present: EbsVolume | undefined): EbsVolume {
+  if (present === undefined) return backedUp;
+  return { ...present, key: backedUp.key, gibibytes: Math.max(present.gibibytes, backedUp.gibibytes) };
 }
 
 /** The kubeconfig's context of a claim, as the config names it now. */
