@@ -16,6 +16,7 @@ import { findNewestManifest } from '#vault/sets/newest.ts';
 import { restoresParticipant } from './apps.ts';
 import { buildParticipantNeeds, WHEN_TO_SUBMIT } from './needs.ts';
 import { buildReadinessStep, listUncheckedReadiness } from './splice-app.ts';
+import { checkStartOptions } from './splice-start.ts';
 import { buildVersionStep, type VersionedBackup } from './splice-version.ts';
 import { buildWalletNotice, findLockedOutUsers } from './splice-wallets.ts';
 
@@ -33,9 +34,12 @@ export async function buildSpliceNeeds(
     () => readVersionedBackup(source.vault, node),
   );
   const hasServer = Object.values(node.config?.components ?? {}).some(({ postgres }) => postgres !== undefined);
+  const start = checkStartOptions(node);
 
   const unversioned: LedgerNeeds = {
     ...needs,
+    facts: start.facts,
+    version: start.steps,
     notices: [
       ...needs.notices,
       ...(restoresParticipant(node) ? [buildPaymentNotice(node), buildWalletNotice(node)] : []),
@@ -55,8 +59,9 @@ export async function buildSpliceNeeds(
     ...unversioned,
     facts: [
       `The ${node.sets.length === 0 ? 'newest ' : ''}backup of ${name} is from Splice ${backup.version}: start it with that version, or with a newer one if the network requires it.`,
+      ...start.facts,
     ],
-    version: (deployment.compose ?? cluster) === undefined ? [] : [buildVersionStep(node, backup)],
+    version: (deployment.compose ?? cluster) === undefined ? [] : [...start.steps, buildVersionStep(node, backup)],
   };
 }
 
