@@ -1,4 +1,6 @@
 import { existsSync } from 'node:fs';
+import { readFile, writeFile } from 'node:fs/promises';
+import { dirname, join } from 'node:path';
 import { expect, test } from '@jest/globals';
 import { describeWithPrograms } from '../../support/deploy/describe.ts';
 import { describeWithPostgres } from '../../support/postgres.ts';
@@ -50,6 +52,49 @@ shared_preload_libraries = 'plpgsql, not_installed'
 
     const state = "SELECT ledger_end, current_setting('max_connections'), pg_is_in_recovery() FROM lapi_parameters";
     expect(server.sql(state)).toBe('50|170|f');
+  });
+
+  test.each([
+    ['dump', '1', 'ALTER ROLE node IN DATABASE participant'],
+    ['pgbackrest', '1', 'ALTER DATABASE participant'],
+    ['pgbackrest', undefined, 'ALTER ROLE node, ALTER DATABASE participant, ALTER SYSTEM'],
+    ['pgbackrest', undefined, 'ALTER DATABASE participant, ALTER SYSTEM'],
+  ] as const)('from a %s backup (%s), lifts the write protection of %s', async (kind, set, scopes) => {
+    await using site = await startServerSite();
+    const { server } = site;
+    const protect = (scope: string) => `${scope} SET default_transaction_read_only = on;`;
+    server.sql(`CREATE ROLE node LOGIN; CREATE ROLE auditor LOGIN; ALTER TABLE lapi_parameters OWNER TO node;
+      ${protect('ALTER ROLE auditor IN DATABASE participant')} ${scopes.split(', ').map(protect).join(' ')}`);
+    await site.configure(kind);
+    await site.cli('backup');
+    if (set === undefined) {
+      server.sql(
+        'SELECT pg_sleep(1.1); SET default_transaction_read_only = off; UPDATE lapi_parameters SET ledger_end = 50',
+      );
+      server.backrest('check');
+      server.crash();
+    }
+
+    const { stderr } = await site.restore('run', '--fenced', '--timeout', '2s', ...(set ? ['--set', set] : []));
+
+    const isReadOnly = (user: string) => server.sql(`\\c - ${user}\nSHOW default_transaction_read_only`);
+    expect([isReadOnly('node'), isReadOnly('auditor')]).toEqual(['off', 'on']);
+    expect(stderr).toContain('came back read-only');
+  });
+
+  test('refuses a password command that fails', async () => {
+    await using site = await startServerSite();
+    await site.configure('dump');
+    await site.cli('backup');
+    const file = join(dirname(site.stopped), 'ledgerhold.yaml');
+    const config = await readFile(file, 'utf8');
+
+    await writeFile(file, config.replace('"postgres":{', '"postgres":{"password":{"command":"false"},'));
+    for (const more of [['--dry-run'], []])
+      expect((await site.restore(...RUN, ...more)).json()).toMatchObject({
+        error: { name: 'PasswordUnavailable', remedy: expect.stringContaining('after the stop') },
+      });
+    expect(existsSync(site.stopped)).toBe(false);
   });
 
   test('refuses a server that lacks the locale of a dump, unless its default is accepted', async () => {

@@ -38,6 +38,7 @@ export async function loadCantonWorld(): Promise<typeof CantonWorld> {
       work(world().connect(parseConnection(source))),
   });
   await replace('io/postgres/servers/collations', { queryCollationMismatches: async () => world().collations });
+  await replace('io/postgres/servers/write-protection', { listUnprotectStatements: async () => [] });
   await replace('protocols/readers/server-databases', {
     listServerDatabases: async (source: PostgresSource) => world().listServerDatabases(parseConnection(source)),
   });

@@ -32,8 +32,10 @@ import { buildNeighborGuards } from './neighbors.ts';
 import { buildPointSteps } from './points.ts';
 import { buildCompareSteps, listPositionConditions } from './positions.ts';
 import { buildStopStep, listClientConditions, listProbeConditions, requireAlive, requireDown } from './running.ts';
+import { inspectSecrets } from './secrets.ts';
 import { buildStartupSteps } from './start.ts';
 import { describeEffort, summarizeRecovery } from './summary.ts';
+import { addUnprotection } from './writable.ts';
 
 /** The recovery of a node with databases, or of several that must fit together. */
 export async function buildDatabaseRecovery(source: StepSource, plan: DatabasePlan): Promise<Recovery> {
@@ -79,7 +81,11 @@ export async function buildDatabaseRecovery(source: StepSource, plan: DatabasePl
       ...neighbors.first,
       ...late.first,
     ],
-    inspections: [...kinds.flatMap((each) => each.inspect ?? []), ...neighbors.inspections],
+    inspections: [
+      ...kinds.flatMap((each) => each.inspect ?? []),
+      ...neighbors.inspections,
+      (run) => inspectSecrets(run, nodes),
+    ],
     steps,
     after: [
       // The items of a node's plan cover the waits. A plan that restores only servers has none.
@@ -137,7 +143,7 @@ function listSteps(all: Contributions): Step[] {
     collect(needs, 'databases'),
 
     // Compare the restored data, and lead the nodes to it.
-    guardSteps(guard.compare, compare),
+    guardSteps(guard.compare, addUnprotection(compare, nodes)),
     guardSteps(guard.compare, collect(kinds, 'archive')),
     guardActs(collect(kinds, 'switch'), { after: guard.switch }),
     guardSteps(guard.beforeStart, collect(needs, 'beforeStart')),

@@ -14,7 +14,7 @@ export type CreateDatabaseOptions = ReadonlyMap<string, string>;
 export interface DumpedDatabase {
   readonly owner: string;
   readonly form: CreateDatabaseOptions;
-  /** Statements for settings, permissions and labels. They use `name`. */
+  /** Statements for settings, permissions and labels, except the one that makes it read-only. They use `name`. */
   readonly statements: readonly string[];
   readonly name: string;
   /** The statement that sets its comment. */
@@ -23,6 +23,7 @@ export interface DumpedDatabase {
 
 const CREATE = /^CREATE DATABASE (.+) WITH TEMPLATE = template0(.*);\s*$/s;
 const OPTION = /(\w+) = ('(?:[^']|'')*'|"(?:[^"]|"")*"|[^\s';]+)/g;
+const WRITE_PROTECTION = /^ALTER DATABASE .+ SET "?default_transaction_read_only"? TO '(?:on|t\w*|y\w*|1)';$/is;
 
 /** Whether an entry is about the database itself, and not about an object in it. */
 export const isDatabaseEntry = ({ kind, tag }: TocEntry): boolean =>
@@ -35,12 +36,13 @@ export function parseDumpedDatabase({ entries }: Pick<ArchiveHead, 'entries'>): 
   if (made === undefined || name === undefined || options === undefined) return undefined;
   const about = entries.filter((entry) => entry !== made && isDatabaseEntry(entry));
   const comment = about.find(({ kind }) => kind === 'COMMENT');
+  const statements = about.filter((entry) => entry !== comment).flatMap(({ sql }) => splitStatements(sql));
   return {
     owner: made.owner,
     name,
     comment: comment?.sql.trim(),
     form: parseDatabaseOptions(options),
-    statements: about.filter((entry) => entry !== comment).flatMap(({ sql }) => splitStatements(sql)),
+    statements: statements.filter((statement) => !WRITE_PROTECTION.test(statement)),
   };
 }
 

@@ -89,6 +89,30 @@ describe('`restore run --stack` with databases in RDS', () => {
     expect(listDatabases(stack)).toEqual(['ledger restored', 'ledger-old', 'ledger-old restored']);
   });
 
+  test('a database that keeps its new name gets the present size too', async () => {
+    await using stack = await startStack();
+    stack.rds.addInstance('ledger', { ...IN_STACK, DbiResourceId: 'db-FIRST', AllocatedStorage: 900 });
+
+    await stack.run('--set', '1', '--new-names');
+
+    expect(stack.listCalls('RestoreDBInstanceFromDBSnapshot')).toMatchObject([{ AllocatedStorage: '900' }]);
+  });
+
+  test('a master secret that the caller may not read is refused before the first change', async () => {
+    await using stack = await startStack();
+    await using secrets = await serveAwsJson({
+      DescribeSecret: () => ({ VersionIdsToStages: { one: ['AWSCURRENT'] } }),
+      GetSecretValue: () => Promise.reject(new ServiceFault('AccessDeniedException')),
+    });
+    process.env['AWS_ENDPOINT_URL_SECRETS_MANAGER'] = secrets.origin;
+
+    expect(await stack.run('--dry-run')).toMatchObject(refusal('SecretUnavailable', SECRET));
+    expect(await stack.run()).toMatchObject(refusal('SecretUnavailable', SECRET));
+    expect(listDatabases(stack)).toEqual(['ledger']);
+
+    expect(await stack.run('--done', 'permissions')).toMatchObject(RECOVERED);
+  });
+
   test('the point is fixed after the stop, and a second try reads the log of the database that was replaced', async () => {
     await using stack = await startStack();
     expect(await stack.json('restore', 'run', '--fenced')).toMatchObject({ step: { id: 'stop-bank' } });

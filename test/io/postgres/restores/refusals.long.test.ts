@@ -171,15 +171,28 @@ describeWithPostgres('a dump of which the server refuses a part', () => {
     );
     expect(await restore('zoned_copy', dump)).toEqual([]);
     expect(await query('zoned_copy', 'TABLE days')).toEqual(['2026-01-02,true']);
+    expect(await query('zoned_copy', 'SHOW default_transaction_read_only')).toEqual(['off']);
   });
 
-  test('a restore recognizes its own connections to a database without opening another one', async () => {
+  test('a restore counts its own connections only once they last, and opens no other one for that', async () => {
     await query('postgres', 'CREATE DATABASE watched');
     const open = (database: string) => openSession(parseConnection({ url: server.url(database) }), options);
     const [own, session] = await Promise.all([open('watched'), open('postgres')]);
-    const clients = listDatabaseClients(session, 'watched', () => Promise.reject(new Error('connected')));
+    const list = () => listDatabaseClients(session, 'watched', () => Promise.reject(new Error('connected')));
     try {
-      await expect(clients).resolves.toMatchObject([{ ours: true }]);
+      const brief = await list();
+      const [[isYoung] = []] = await own.queryRows(
+        `SELECT clock_timestamp() - backend_start < '5 s' FROM pg_stat_activity WHERE pid = pg_backend_pid()`,
+      );
+      // On a slow machine, the connection may have lasted by now.
+      expect(isYoung === 't' ? brief : []).toEqual([]);
+
+      await own.run('SELECT pg_sleep(5)');
+      expect(await list()).toMatchObject([{ ours: true }]);
+
+      // Another user sees the program's name, but not since when it is connected.
+      await session.run('CREATE ROLE onlooker; SET ROLE onlooker');
+      expect(await list()).toMatchObject([{ ours: true, mayWrite: false }]);
     } finally {
       await Promise.all([own.close(), session.close()]);
     }
