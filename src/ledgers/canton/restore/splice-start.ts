@@ -21,7 +21,9 @@ interface NeededOption {
 /** Splice's `start.sh` remembers nothing, so a wrong option shows only when the restored node fails to start. */
 export function checkStartOptions(node: RecoveredNode): StartCheck {
   const { start = '', scripts } = node.deployment.compose ?? {};
-  const script = scripts?.start ?? '';
+  const script = scripts?.start;
+  if (script === undefined) return { steps: [], facts: [] };
+
   const takesOption = (letter: string) =>
     new RegExp(String.raw`getopts\s+\S*${letter}:|Usage:.*-${letter} <`).test(script);
   const needed = listNeededOptions(node, start, script).filter(({ letter }) => takesOption(letter));
