@@ -292,6 +292,16 @@ groups:
           summary: OLDER_TEST_FAILED for {{ $labels.subject }} ({{ $labels.network }})
           description: the restore test of an older backup has failed or could not finish; newer backups may not be affected
           runbook: docs/runbooks/older-test-failed.md
+      - alert: LedgerholdDryRunFailed
+        expr: max by (namespace, network, subject) (ledgerhold_alarm_raised{network!="", alarm="DRY_RUN_FAILED"}) == 1
+        labels:
+          severity: warning
+          level: notify
+          alarm: DRY_RUN_FAILED
+        annotations:
+          summary: DRY_RUN_FAILED for {{ $labels.subject }} ({{ $labels.network }})
+          description: the weekly dry run has found that a recovery of the node would be refused
+          runbook: docs/runbooks/dry-run-failed.md
       - alert: LedgerholdClockWrong
         expr: max by (namespace, network, subject) (ledgerhold_alarm_raised{network!="", alarm="CLOCK_WRONG"}) == 1
         labels:

@@ -189,7 +189,8 @@ function NodeState({ verdict, recovery, assessment }: NodeStateProps) {
 }
 
 function Evidence({ recovery }: RecoveryProps) {
-  const confirmations = recovery === undefined ? [] : listConfirmations(recovery).concat(recovery.copied ?? [], recovery.dryRun ?? []);
+  const confirmations =
+    recovery === undefined ? [] : listConfirmations(recovery).concat(recovery.copied ?? [], recovery.dryRun ?? []);
   if (confirmations.length === 0) return <>–</>;
   return (
     <div class="evidence">
