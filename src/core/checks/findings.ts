@@ -124,7 +124,7 @@ export const Recovery = z.object({
   /** When that backup's copy in the second vault was read, or what has no such copy. */
   copied: Confirmation.optional(),
   /** The last weekly dry run of the node's recovery, with the checks that it could not make. Absent before the first. */
-  dryRun: Confirmation.extend({ notChecked: z.array(z.string()) }).optional(),
+  dryRun: Confirmation.extend({ notChecked: z.array(z.string()).readonly() }).optional(),
   /** For each vault, when the kept backups were last read. Absent until the read-back has run. */
   readBack: z.array(ReadFigures).readonly().optional(),
   /** Only in `status`: the earliest Object Lock of that backup's files, as the store reports it. Empty if one has none. */
