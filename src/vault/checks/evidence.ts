@@ -9,6 +9,7 @@ import {
   toUnknownFinding,
   toWarnFinding,
 } from '#core/checks/results.ts';
+import { COPY_DRILLS_PREFIX } from '#core/drills/copies.ts';
 import { findLastGoodRestore } from '#core/evidence/queries.ts';
 import {
   BACKUP_UNREADABLE,
@@ -33,6 +34,10 @@ import type { CheckedNode } from './ports.ts';
 
 const formatTestCommand = ({ name }: CheckedNode, { keyConfirmed }: Recovery, options = ''): string =>
   `\`ledgerhold restore test --node ${name}${options}${keyConfirmed === undefined ? '' : ' --identity FILE'}\``;
+
+/** Only a command with the config records its result, so no other ends a recorded fault. */
+const formatConfigOption = ({ schedule, isRetired }: CheckedNode): string =>
+  schedule !== undefined || isRetired === true ? '' : ' --config FILE';
 
 /** Each backup's first damaged file, or a chain's first few. */
 const MAX_DAMAGES_SHOWN = 20;
@@ -69,9 +74,7 @@ function adviseGivingUp({ name, isRetired }: CheckedNode, { vault, seq }: Damage
 }
 
 function adviseOnDamage(node: CheckedNode, damage: Damage, isUnrecorded: boolean): string {
-  // Only a verification with the config is recorded, so no other ends recorded damage.
-  const hasConfig = node.schedule !== undefined || node.isRetired === true;
-  const command = `run \`ledgerhold verify --all${hasConfig ? '' : ' --config FILE'}\``;
+  const command = `run \`ledgerhold verify --all${formatConfigOption(node)}\``;
   const verify = isUnrecorded ? 'verify the backup again in this console' : command;
   if (isBlockDamage(damage.file))
     return `Check that the genesis is the one that the nodes run with, and ${verify}. If that fails again, export the chain from another node under another name.`;
@@ -162,7 +165,9 @@ export const restoreTestCheck: VaultCheck = {
 async function checkNewestTest(node: CheckedNode, inspector: Inspector): Promise<CheckFinding[]> {
   const { key, record: drill } = (await inspector.readDrill(node)) ?? {};
   const { seq = 0, failure, at = '' } = (await inspector.readNewestTests(node)).restores.at(-1) ?? {};
-  const command = formatTestCommand(node, await inspector.readRecovery(node));
+  // A second account records its own tests, with `--vault`.
+  const options = key?.startsWith(COPY_DRILLS_PREFIX) === true ? '' : formatConfigOption(node);
+  const command = formatTestCommand(node, await inspector.readRecovery(node), options);
   const remedy = `Fix the cause, then run ${command}.`;
   const toFinding = (set: string, why: string) =>
     toWarnFinding('RESTORE_TEST_FAILED', `the restore test of ${set} did not pass: ${why}`, remedy);
@@ -192,7 +197,8 @@ async function checkOlderTest(node: CheckedNode, inspector: Inspector): Promise<
   if (test === undefined) return [];
 
   const hasFailed = test.outcome === 'failed';
-  const command = formatTestCommand(node, await inspector.readRecovery(node), ` --set ${parseSetSeq(test.set)}`);
+  const options = ` --set ${parseSetSeq(test.set)}${formatConfigOption(node)}`;
+  const command = formatTestCommand(node, await inspector.readRecovery(node), options);
   const finding = toWarnFinding(
     hasFailed ? 'OLDER_TEST_FAILED' : 'OLDER_TEST_UNFINISHED',
     `the older backup ${test.set} ${hasFailed ? 'failed its restore test' : 'was not tested'}: ${describeDecidingStep(test.steps)}`,

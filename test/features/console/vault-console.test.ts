@@ -83,6 +83,8 @@ describe('the console’s views', () => {
     const restoreTested = { state: 'bad', backup: 'validator-1/30' };
     expect(await readRow()).toMatchObject({ restorable: 'unknown', restoreTested });
     expect(await readState(30)).toBe('bad');
+    const { findings } = (await read('overview')).assessment;
+    expect(findings.find(({ alarm }) => alarm === 'DRILL_FAILED')?.remedy).toContain('validator-1 --config FILE');
 
     await recordTest(30, 'passed');
     expect(await readRow()).toMatchObject({ restorable: 'yes', restoreTested: { state: 'good' } });
