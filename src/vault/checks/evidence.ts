@@ -130,7 +130,7 @@ export const confirmationsCheck: VaultCheck = {
   title: 'last tested',
   needs: 'vault',
   run: async (node, inspector) => {
-    const recovery = await inspector.readRecovery(node);
+    const recovery = await inspector.readRecoveryBeforeFall(node);
     const { read, restoreTested, keyConfirmed } = recovery;
     const known = [read, restoreTested, keyConfirmed].flatMap((each) => each ?? []);
     const open = known

@@ -5,6 +5,7 @@ import type { RestoreEntry } from '#core/restore/restore-log.ts';
 import { findArchivedNode } from '#core/sets/archive.ts';
 import type { Invariant } from '#core/sets/positions.ts';
 import type { ObservedCapture } from '#core/sets/probed.ts';
+import { isProvisional, type Rollback } from '#core/sets/rollback.ts';
 import { getAgeSeconds } from '#core/time/age.ts';
 import { getLossLimitSeconds } from '#core/time/loss-limit.ts';
 import { DAY_SECONDS, toSlot } from '#core/time/schedule.ts';
@@ -14,7 +15,9 @@ import { memoize, memoizeFirstCall } from '#io/async/memoize.ts';
 import { mapNodes } from '../access/concurrency.ts';
 import { readNewestStoredSettings } from '../chain/settings.ts';
 import { readCopyDrillsNewestFirst } from '../copies/copy-drills.ts';
+import { getRollbacksPrefix } from '../layout/layout.ts';
 import { listKeyFingerprints, resolveTrustedKeys } from '../logs/trust.ts';
+import { readOrAddFinding } from '../logs/verify-log.ts';
 import { type ReadCoverage, readCoverage } from '../read-back/coverage.ts';
 import { readEvidence, type StoredEvidence } from '../records/evidence.ts';
 import { findSeqBeforeFall } from '../sets/before-fall.ts';
@@ -22,6 +25,7 @@ import { CHECKED_ELSEWHERE } from '../sets/catalogue.ts';
 import { readDecidingDrill, type StoredDrill } from '../sets/drills.ts';
 import { findNewestAttemptSinceSlot, type NewestAttempt } from '../sets/newest-attempt.ts';
 import { omitOlderFailures } from '../sets/older-tests.ts';
+import { readOpenRollbacks } from '../sets/rollbacks.ts';
 import type { SetStatus } from '../sets/status.ts';
 import { readChainBackups } from './chain.ts';
 import { addConfirmations, addDrill, addFailedTest } from './confirmations.ts';
@@ -55,6 +59,7 @@ export interface Inspector extends InspectorPorts {
   /** The newest attempt at a scheduled run in the last two intervals. */
   readAttempt(node: CheckedNode): Promise<NewestAttempt | undefined>;
   readRestoreLog(node: CheckedNode): Promise<RestoreEntry[]>;
+  readOpenRollbacks(node: CheckedNode): Promise<readonly Rollback[]>;
   readDrill(node: CheckedNode): Promise<StoredDrill | undefined>;
   /** The evidence by which DRILL_FAILED and DRILL_OVERDUE are judged. The test of an older backup does not change them. */
   readNewestTests(node: CheckedNode): Promise<StoredEvidence>;
@@ -66,7 +71,7 @@ export interface Inspector extends InspectorPorts {
   readRelatedCaptures(node: CheckedNode, set: SetStatus): Promise<ObservedCapture[]>;
   /** Can the node be restored now, and how much would be lost? */
   readRecovery(node: CheckedNode): Promise<Recovery>;
-  /** The same for a node that has gone back: it answers for the last backup from before, if that is usable. */
+  /** The same, but for a node that has gone back it answers for the last backup from before, if that is usable. */
   readRecoveryBeforeFall(node: CheckedNode): Promise<Recovery>;
 }
 
@@ -177,6 +182,7 @@ export function createInspector(nodes: readonly CheckedNode[], given: VaultCheck
       return findNewestAttemptSinceSlot(vault, node.name, toSlot(since), now);
     }),
     readRestoreLog: (node) => getSets(node).readRestoreLog(),
+    readOpenRollbacks: memoize(({ name }: CheckedNode) => readOpenRollbacks(vault, name)),
     readDrill: ({ name }) => readDrill(name),
     readNewestTests: memoize(async ({ name }: CheckedNode) =>
       omitOlderFailures(await readNodeEvidence(name), vault, name, await readTrust()),
@@ -203,6 +209,13 @@ export function createInspector(nodes: readonly CheckedNode[], given: VaultCheck
     },
   };
   return inspector;
+}
+
+/** Shares its requests with the `rollback` check, which reports a record that cannot be read. */
+export async function hasGoneBack(node: CheckedNode, inspector: Inspector): Promise<boolean> {
+  if (node.kind !== 'sets') return false;
+  const open = await readOrAddFinding([], getRollbacksPrefix(node.name), () => inspector.readOpenRollbacks(node));
+  return open?.some((each) => !isProvisional(each)) === true;
 }
 
 async function describeRecovery(node: CheckedNode, backups: NodeBackups, inspector: Inspector): Promise<Recovery> {
@@ -233,6 +246,8 @@ async function chooseBackupBeforeFall(
   backups: NodeBackups,
   inspector: Inspector,
 ): Promise<NodeBackups> {
+  if (!(await hasGoneBack(node, inspector))) return backups;
+
   const { fitting, ...others } = backups;
   const newer = fitting ?? others.usable;
   const seq = await findSeqBeforeFall(inspector.vault, newer?.set?.manifest);

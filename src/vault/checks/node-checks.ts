@@ -24,12 +24,11 @@ import { findObservedSplit, findRecentFinalBlockReplacement } from '../chain/obs
 import { buildBackupGuardFromRestoreLog } from '../sets/backup-guard.ts';
 import { adviseTimeBeforeFall } from '../sets/last-seen.ts';
 import { findLastFailure } from '../sets/newest-attempt.ts';
-import { readOpenRollbacks } from '../sets/rollbacks.ts';
 import { commitmentsCheck } from './commitments.ts';
 import { confirmationsCheck, damageCheck, keyCheck, restoreTestCheck, tasksCheck } from './evidence.ts';
 import { adviseOnRefusedGenesis, toGenesisFindings } from './genesis.ts';
 import { identitiesCheck } from './identities.ts';
-import { getLossSeconds, type Inspector, type VaultCheck } from './inspect.ts';
+import { getLossSeconds, hasGoneBack, type Inspector, type VaultCheck } from './inspect.ts';
 import { keySecretsCheck } from './key-secrets.ts';
 import { toCopyFindings } from './ledger-copies.ts';
 import { readLossClock } from './loss-clock.ts';
@@ -117,15 +116,17 @@ export const restorableCheck: VaultCheck = {
     }
     const loss = getLossSeconds(usable, now);
     const lost = loss === undefined ? 'an unknown time' : formatSeconds(loss);
-    const { isReplicated, isLossUnknown } = await inspector.readRecovery(node);
+    const { backup, isReplicated, isLossUnknown } = await inspector.readRecovery(node);
+    const kept = (await hasGoneBack(node, inspector)) ? (await inspector.readRecoveryBeforeFall(node)).backup : backup;
     const age = `${isReplicated ? 'its replica has every change, and ' : ''}${usable.id} is ${lost} old`;
     const text = `${name}: ${(isReplicated ?? isLossUnknown) ? age : `a restore from ${usable.id} would lose ${lost}`}`;
+    const passed = kept === backup ? text : `${name}: a restore needs ${kept}, the last backup before it went back`;
     const isOverdue = loss === undefined || loss > limit;
     const unfit = fitting === undefined ? rejections.find(({ cause }) => cause === 'not-fitting') : undefined;
     const ofLimit = Number.isFinite(limit) ? [`the limit is ${formatSeconds(limit)}`] : [];
     return [
       ...(await inspector.readMissingGenerations(node)),
-      isOverdue ? toProblem('LOSS_OVER_LIMIT', [text, ...ofLimit, ...standstills].join('; ')) : toOkFinding(text),
+      isOverdue ? toProblem('LOSS_OVER_LIMIT', [text, ...ofLimit, ...standstills].join('; ')) : toOkFinding(passed),
       ...(rejection?.cause === 'other-source' ? [toOtherSourceFinding(name, rejection.text)] : []),
       ...toGenesisFindings(name, genesis, ruleChange),
       ...(rejection?.cause === 'archived' ? [toWarnFinding('BACKUP_ARCHIVED', rejection.text, remedy)] : []),
@@ -403,8 +404,8 @@ const rollbackCheck: VaultCheck = {
   needs: 'vault',
   alarm: 'NODE_WENT_BACK',
   appliesTo: ({ kind }) => kind === 'sets',
-  run: async ({ name }, inspector) =>
-    mapConcurrent(await readOpenRollbacks(inspector.vault, name), async (rollback) => {
+  run: async (node, inspector) =>
+    mapConcurrent(await inspector.readOpenRollbacks(node), async (rollback) => {
       const { message, remedy } = describeRollback(rollback, await adviseTimeBeforeFall(inspector, rollback));
       if (isProvisional(rollback)) return toWarnFinding('REPLACEMENT_UNCONFIRMED', message, remedy);
       return { ...toFailFinding('NODE_WENT_BACK', message, remedy), occurrence: String(rollback.seq) };

@@ -1,4 +1,5 @@
 import { describe, expect, test } from '@jest/globals';
+import { toCanonicalBytes } from '#core/canonical.ts';
 import { toAssessment } from '#core/checks/assessment.ts';
 import type { Result } from '#core/evidence/record.ts';
 import { toInstant } from '#core/names.ts';
@@ -112,6 +113,20 @@ describe('whether a node can be restored', () => {
     await record(vault, 60, { kind: 'restore', seq: 1 });
     expect((await answer(vault, hour(100), tests)).alarms).toEqual([]);
   });
+});
+
+test('after a node has gone back, every check names the backup from before', async () => {
+  const vault = await createVault(0, 1);
+  const drops = [{ component: 'app', counter: 'offset', from: '5000', to: '100' }];
+  const about = { format: 'ledgerhold/rollback/1', node: name, n: 1, at: toInstant(hour(1)) };
+  const fall = { ...about, seq: 1, manifest: '0'.repeat(64), drops };
+  await vault.putOnce(`rollbacks/${name}/00000001.json`, toCanonicalBytes(fall));
+
+  const { node, inspector } = inspect(vault, hour(2));
+  const found = await Promise.all(createVaultCheckJobs(node, inspector).map(({ run }) => run(AbortSignal.any([]))));
+  const texts = found.flat().map(({ text }) => text);
+  expect(texts).toContainEqual(expect.stringContaining(`a restore needs ${name}/1`));
+  expect(texts).not.toContainEqual(expect.stringContaining(`a restore from ${name}/2`));
 });
 
 test('verify detects tampering with a database dump’s metadata file', async () => {
