@@ -61,6 +61,8 @@ export interface ComparedPlan extends PlannedWaits, Pick<NetworkPlan, 'outside'>
   readonly prepared?: PreparedNode;
   /** Also asks whether the restored sequencers and orderers can start. */
   readonly checksOrderers?: boolean;
+  /** The restores were undone, so none is unfinished. */
+  readonly isUndone?: boolean;
   /** Gets the id of each database that has no position. */
   readonly onOrderOnly?: (id: string) => void;
 }
@@ -239,7 +241,8 @@ async function inspectRestoredPart(
   const server = isServer && source ? await readRecoveryStatus(source, choice.at, environment) : undefined;
   const since = server?.since ?? (restore && (await readRestoreTime(ctx, restore, configured, source)));
   const stoppedBy = restore === undefined ? (since ?? plan.stoppedBy) : since;
-  const unfinished = listUnfinishedRestores(id, since === undefined ? restore : undefined, server?.why);
+  const pending = since === undefined && plan.isUndone !== true ? restore : undefined;
+  const unfinished = listUnfinishedRestores(id, pending, server?.why);
   return {
     starting: unfinished.length === 0 ? { part: configured, reading, isMoved, reader: database } : undefined,
     part: { ...configured, states: [{ choice: { kind: 'stay' }, at: ctx.clock.now().getTime(), reading }] },

@@ -126,8 +126,13 @@ const isCertainConflict = ({ kind }: StateConflict, restoredSideOfInvariant: 'lo
  * databases are already renamed.
  */
 export async function listForksAfterUndo(ctx: Context, plan: RestorePlan): Promise<readonly string[]> {
-  const compare = () => compareNetworkPositions(ctx, { parts: listRestoredParts(plan), waits: [] }, [plan]);
+  const undone = { parts: listRestoredParts(plan), waits: [], isUndone: true };
+  const compare = () => compareNetworkPositions(ctx, undone, [plan]);
   const warning = 'undo the later restores of other nodes before the start, because it was not compared with them';
   // oxlint-disable-next-line ledgerhold/no-dropped-failure -- the warning gives the same advice as a fork
-  return (await queryOrWarn(ctx, warning, compare))?.forks ?? [];
+  const { forks = [], open = [] } = (await queryOrWarn(ctx, warning, compare)) ?? {};
+
+  const hasOtherNodes = ctx.config.nodes.some(({ name }) => name !== plan.node);
+  if (hasOtherNodes && open.length > 0) ctx.report({ type: 'warning', message: `${warning}: ${open.join('; ')}` });
+  return forks;
 }
