@@ -105,6 +105,26 @@ export function addFailedTest(recovery: Recovery, drill: CopyDrillRecord | undef
   };
 }
 
+/** Adds a failed test of the offered backup itself. The pass of a newer one has ended only its alarm. */
+export function addOwnFailedTest(
+  recovery: Recovery,
+  failedTests: readonly CopyDrillRecord[],
+  { restores }: StoredEvidence,
+): Recovery {
+  const { node, restorable, backup } = recovery;
+  const own = failedTests.filter(({ set }) => set === backup);
+
+  // A real restore counts as a test, but writes no record of one.
+  const wasRestoredSince = ({ set, endedAt }: CopyDrillRecord) =>
+    restores.some(
+      ({ seq, failure, at }) =>
+        failure === undefined && formatSetId(node, seq) === set && Date.parse(at) > Date.parse(endedAt),
+    );
+  const open = listOpenFaults(own, 'unloadable', { kind: 'loaded', covers: wasRestoredSince });
+  if (restorable !== 'yes' || open.length === 0) return recovery;
+  return { ...recovery, restorable: 'unknown', reason: `${backup} failed its restore test` };
+}
+
 /** What keeps one backup from loading is usually in those around it too, up to the next one that has passed a test. */
 const findFailedNeighbour = ({ restores }: StoredEvidence, seq: number) =>
   [restores.findLast((test) => test.seq <= seq), restores.find((test) => test.seq >= seq)].find(

@@ -23,12 +23,13 @@ import { readEvidence, type StoredEvidence } from '../records/evidence.ts';
 import { findSeqBeforeFall } from '../sets/before-fall.ts';
 import { CHECKED_ELSEWHERE } from '../sets/catalogue.ts';
 import { readDecidingDrill, type StoredDrill } from '../sets/drills.ts';
+import { listFailedTests } from '../sets/failed-tests.ts';
 import { findNewestAttemptSinceSlot, type NewestAttempt } from '../sets/newest-attempt.ts';
 import { omitOlderFailures } from '../sets/older-tests.ts';
 import { readOpenRollbacks } from '../sets/rollbacks.ts';
 import type { SetStatus } from '../sets/status.ts';
 import { readChainBackups } from './chain.ts';
-import { addConfirmations, addDrill, addFailedTest } from './confirmations.ts';
+import { addConfirmations, addDrill, addFailedTest, addOwnFailedTest } from './confirmations.ts';
 import { countAnswersAfterRecovery } from './counterparties.ts';
 import { createSourceComparison, listReaderInvariants, type SourceSet } from './fit.ts';
 import { addMissingGenerations, checkLiveGenerations, readRelatedCaptures } from './generations.ts';
@@ -231,7 +232,12 @@ async function describeRecovery(node: CheckedNode, backups: NodeBackups, inspect
   const confirmed = addConfirmations(answer, node, backup, await inspector.readNewestTests(node), now);
   const drill = (await inspector.readDrill(node))?.record;
   const tested = addFailedTest(addFailedRebuild(confirmed, drill), drill, now);
-  const whole = addMissingGenerations(tested, await inspector.readMissingGenerations(node));
+  const offered = addOwnFailedTest(
+    tested,
+    await listFailedTestsOfFallback(node, backups, inspector),
+    await inspector.readEvidence(node),
+  );
+  const whole = addMissingGenerations(offered, await inspector.readMissingGenerations(node));
   const counterparties = await countAnswersAfterRecovery(node, inspector, () => inspector.readRestoreLog(node));
   const { figures } = await inspector.readCoverage(node);
   return {
@@ -239,6 +245,12 @@ async function describeRecovery(node: CheckedNode, backups: NodeBackups, inspect
     ...(counterparties && { counterparties }),
     ...(figures.length > 0 && { readBack: figures }),
   };
+}
+
+/** Makes no request while the newest backup is usable, because the deciding drill answers for that one. */
+async function listFailedTestsOfFallback(node: CheckedNode, { newest, usable }: NodeBackups, inspector: Inspector) {
+  if (usable?.set === undefined || usable.id === newest?.id) return [];
+  return listFailedTests(inspector.vault, node.name, await inspector.readTrust(), usable.set.seq);
 }
 
 async function chooseBackupBeforeFall(

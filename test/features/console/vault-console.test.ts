@@ -89,6 +89,13 @@ describe('the console’s views', () => {
     await recordTest(30, 'passed');
     expect(await readRow()).toMatchObject({ restorable: 'yes', restoreTested: { state: 'good' } });
     expect([await readState(29), await readState(30)]).toEqual(['bad', 'never']);
+
+    const trust = await resolveTrustedKeys(vault, [keys.publicKey]);
+    await recordResults({ vault, trust, network: NETWORK, signer: keys.signer, clock, by: 'verify' }, NODE.node, [
+      { kind: 'damaged', seq: 30, file: 'participant.bin', text: 'it has changed' },
+    ]);
+    wait(120);
+    expect(await readRow()).toMatchObject({ backup: 'validator-1/29', restorable: 'unknown' });
   });
 
   test('a report’s file is named after the last day of its period', async () => {
