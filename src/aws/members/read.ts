@@ -46,6 +46,11 @@ export async function readMemberObjectSize(
     return (await withS3Retry(target, signal, sendHeadObject)).ContentLength;
   } catch (error) {
     signal.throwIfAborted();
+    // The answer to HEAD has no body, so the operator's expired token would pass for a refusal by the member.
+    if (getHttpStatus(error) === 400) {
+      const message = `${target.url} has rejected a request for ${key} without a reason: ${formatS3Error(error)}`;
+      throw new MemberUnavailable(message, 'If this lasts, check the operator’s credentials.', { cause: error });
+    }
     return throwUnlessMissingOrDenied(target, error);
   }
 }

@@ -78,3 +78,8 @@ test('the size of an object is read without its bytes, and a busy bucket is not 
   fixture.fake.plan('HeadObject', { status: 503, code: 'SlowDown' }, 9);
   expect(await errorOf(readSize('chain/x'))).toBeInstanceOf(MemberUnavailable);
 });
+
+test('a token that expires while sizes are read is no refusal by the member', async () => {
+  fixture.fake.plan('HeadObject', { status: 400, code: 'ExpiredToken' });
+  expect(await errorOf(fixture.streaming.readSize?.('chain/x', never))).toBeInstanceOf(MemberUnavailable);
+});
