@@ -27,7 +27,7 @@ jobs:
         # The parts of test/runner/parts.ts.
         run: >-
           ${{ fromJSON(contains(fromJSON('["schedule", "workflow_dispatch"]'), github.event_name)
-          && '["long backups", "long recovery", "long disasters", "long postgres", "long canton", "long chains",
+          && '["long backups", "long recovery", "long changes", "long disasters", "long postgres", "long canton", "long chains",
           "long lightning", "long members", "long stores", "long console", "long constructs", "long aws-deployment",
           "long aws-recovery", "long packaging", "long benchmarks", "variants", "coverage"]'
           || '["gate"]') }}

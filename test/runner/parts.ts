@@ -7,6 +7,11 @@ import { globSync } from 'node:fs';
 export const PARTS: Readonly<Record<string, readonly string[]>> = {
   backups: ['test/acceptance/', 'test/cli/', 'test/core/', 'test/features/', 'test/io/'],
   recovery: ['test/cli/commands/restore/', 'test/features/restore/'],
+  changes: [
+    'test/features/restore/changes/',
+    'test/ledgers/lightning/restore/changes',
+    'test/ledgers/multichain/restore/changes',
+  ],
   disasters: [
     'test/acceptance/archived-logs',
     'test/acceptance/disasters',
