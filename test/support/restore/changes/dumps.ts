@@ -27,6 +27,8 @@ class DumpSite extends ParticipantSite {
 
   static async create(server: ThrowawayPostgres): Promise<DumpSite> {
     const site = new DumpSite();
+    // A server admits one restore for each name of a node.
+    site.settings.name = site.name;
     site.resources.defer(() => site.session?.end());
     await site.#createDatabase(server);
     await site.install();
@@ -119,7 +121,7 @@ const DATABASE_CHANGES: Changes<DumpSite> = {
       'ALTER DATABASE $name OWNER TO $name_dba',
       'GRANT ALL ON DATABASE $name TO $name',
     ),
-    remedy: { cause: /\bown/i, follow: administer('ALTER DATABASE $name OWNER TO $name') },
+    remedy: { cause: /GRANT "\w+_dba" TO/, follow: administer('GRANT $name_dba TO $name') },
   },
   'the database was made read-only': alter(
     'ALTER DATABASE $name SET default_transaction_read_only = on',
@@ -179,6 +181,7 @@ const USER_CHANGES: Changes<DumpSite> = {
       await site.administerDatabase('REASSIGN OWNED BY $name TO $name_new', 'DROP ROLE $name');
       await site.rotatePassword(`${site.name}_new`);
     },
+    remedy: { cause: /the role \w+ is missing/, follow: administer('CREATE ROLE $name ROLE $name_new') },
   },
   'the user was made read-only': alter(
     'ALTER ROLE $name SET default_transaction_read_only = on',
