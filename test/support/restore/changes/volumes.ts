@@ -162,7 +162,7 @@ async function startCluster(resources: AsyncDisposableStack): Promise<ApiServer>
     defineSnapshotResource('VolumeSnapshotContent', 'volumesnapshotcontents', 'Cluster'),
     defineSnapshotResource('VolumeSnapshotClass', 'volumesnapshotclasses', 'Cluster'),
     define('rbac.authorization.k8s.io/v1', 'ClusterRoleBinding', OPERATORS, {
-      roleRef: { kind: 'ClusterRole', name: OPERATORS },
+      roleRef: { apiGroup: 'rbac.authorization.k8s.io', kind: 'ClusterRole', name: OPERATORS },
       subjects: [{ kind: 'Group', name: OPERATORS }],
     }),
   );
