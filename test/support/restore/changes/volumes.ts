@@ -58,6 +58,7 @@ class VolumeSite extends ParticipantSite {
     await site.#server.sql('postgres', 'SELECT pg_reload_conf()');
     site.url = new URL(site.#server.url('participant'));
     await site.install();
+    await site.query('COMMENT ON DATABASE participant IS NULL');
 
     await site.apply(define('v1', 'Namespace', site.namespace), defineStorageClass('disk'), defineRole(['*']));
     await site.createClaim('disk');
@@ -208,6 +209,10 @@ const NO_CLAIMS = { 'disk.storageclass.storage.k8s.io/persistentvolumeclaims': '
 
 export const VOLUME_CHANGES: Changes<VolumeSite> = {
   'nothing has changed': { make: () => {} },
+  'the database has a comment': {
+    before: (site) => site.query("COMMENT ON DATABASE participant IS 'production'"),
+    make: () => {},
+  },
   'the claim was deleted': {
     async make(site) {
       await site.stopServer();
