@@ -87,7 +87,8 @@ class VolumeSite extends ParticipantSite {
   async createClaim(storageClassName: string): Promise<void> {
     const size = { storage: `${this.gibibytes}Gi` };
     const spec = { accessModes: ['ReadWriteOnce'], storageClassName, resources: { requests: size } };
-    await this.apply(define('v1', 'PersistentVolumeClaim', this.claim, { spec }));
+    const metadata = { name: this.claim, annotations: { 'volume.kubernetes.io/storage-provisioner': 'disk.test' } };
+    await this.apply(define('v1', 'PersistentVolumeClaim', this.claim, { metadata, spec }));
     await this.patch(`pvc/${this.claim}`, { status: { phase: 'Bound', capacity: size } });
   }
 
