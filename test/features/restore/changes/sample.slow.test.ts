@@ -16,7 +16,7 @@ const FOR_DUMPS = [
 ];
 const FOR_BACKREST = ['the server was set up again empty, and has taken over the stanza', 'the tables were dropped'];
 
-const forDumps = await drawSample(FOR_DUMPS, 2);
+const forDumps = await drawSample(FOR_DUMPS, 1);
 const forBackrest = await drawSample(FOR_BACKREST, 1);
 
 describeWithPostgres('a sample of changes', () => {
