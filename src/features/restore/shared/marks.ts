@@ -15,15 +15,16 @@ export async function listCompletedRestores(source: PostgresSource, tools: ToolO
   });
 }
 
-/** A database with a comment of its own gets no mark. Its server may show that it was restored from the plan's backup. */
+/** A database with a comment of its own gets no mark. Its server may show the restore. A volume's does not, so the record counts. */
 export async function readUnmarkedRestoreTime(
   { sealedAt, createdAt }: RestorePlan,
   source: PostgresSource,
   environment: NodeJS.ProcessEnv,
+  readRecordedTime: () => Promise<number | undefined>,
 ): Promise<number | undefined> {
   const databases = await withDatabaseServer(source, { environment }, (server) => server.listDatabases());
   const comment = databases.find(({ name }) => name === parseConnection(source).database)?.comment;
   if (!comment || parseRestoreMark(comment) !== undefined) return undefined;
   const { since = 0 } = await readRecoveryStatus(source, formatIsoSeconds(Date.parse(sealedAt)), environment);
-  return since >= Date.parse(createdAt) ? since : undefined;
+  return since >= Date.parse(createdAt) ? since : readRecordedTime();
 }

@@ -14,11 +14,13 @@ import { findUncomparedMembersOfRestoredSources, type OutsideMembers } from '#co
 import { getReadingIfKnown, isOrderOnly } from '#core/sets/positions.ts';
 import type { PostgresSource } from '#io/postgres/connection.ts';
 import { readRecoveryStatus } from '#io/postgres/wal/restored.ts';
+import { readRestoreLog } from '#vault/sets/backup-guard.ts';
 import type { Context } from '../../shared/context.ts';
 import { openDatabase } from '../../shared/databases/database-readers.ts';
 import { findInRds } from '../../shared/databases/rds-database.ts';
 import { DatabaseSilent, DatabaseUnseen } from '../../shared/logins/database-access.ts';
 import type { PreparedNode } from '../../shared/nodes.ts';
+import { openPlanVault } from '../../shared/vaults.ts';
 import { prepareRestoredNode } from '../shared/archive.ts';
 import { listCompletedRestores, readUnmarkedRestoreTime } from '../shared/marks.ts';
 import type { OrdererProblem } from '../shared/orderer-problems.ts';
@@ -276,5 +278,12 @@ async function readRestoreTime(
     return each.set === set && each.artifact === artifact && Date.parse(each.at) >= Date.parse(createdAt);
   });
   if (done.length > 0) return Math.max(...done.map(({ at }) => Date.parse(at)));
-  return part === undefined || 'keptAs' in part.target ? undefined : readUnmarkedRestoreTime(plan, source, environment);
+  if (part === undefined || 'keptAs' in part.target) return undefined;
+
+  return readUnmarkedRestoreTime(plan, source, environment, async () => {
+    const log = await readRestoreLog(await openPlanVault(ctx, plan), plan.node);
+    const last = log.findLast(({ act }) => act === 'restored' || act === 'undone');
+    const isOfPlan = last?.act === 'restored' && last.set === set && Date.parse(last.at) >= Date.parse(createdAt);
+    return isOfPlan ? Date.parse(last.at) : undefined;
+  });
 }
