@@ -26,7 +26,7 @@ import { isWaived } from '../../shared/confirmations.ts';
 import { NoRoomToRestore, ROOM_CONDITION } from '../../shared/room.ts';
 import { addMissingStanza, getServerOptions, readStoredNeeds, type ServerPart } from './needs.ts';
 import type { ArchivedServer } from './plan/servers.ts';
-import { assertServerWillStart, listLimitArgs, raiseLimits, type StartingServer } from './start.ts';
+import { adoptPort, assertServerWillStart, listLimitArgs, raiseLimits, type StartingServer } from './start.ts';
 import { checkLoggedTablespaces, listLoggedTablespaces } from './tablespaces.ts';
 
 /** A server that is restored in place. Its stanza, folder and commands come from the config. */
@@ -189,6 +189,7 @@ export async function restoreServer(server: Server, run: Run): Promise<void> {
     // A test's restore that outlived us would go on writing decrypted data.
     copy !== undefined,
   );
+  if (copy === undefined) await adoptPort((await readPrograms(server, run)).starting, run);
 }
 
 /** A restore from a backup must work without the archive. It replays only the log that was written during the backup. */

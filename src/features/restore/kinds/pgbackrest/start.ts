@@ -1,6 +1,7 @@
 import { tryRead } from '#core/errors.ts';
 import type { PgBackRestNeeds } from '#core/sets/pgbackrest-needs.ts';
 import { quoteShellArg as quote } from '#core/text/shell-quote.ts';
+import { readSettings } from '#io/postgres/wal/needs.ts';
 import { formatLimits, type Limits, readLoggedLimits, selectHigherLimits } from '#io/postgres/wal/recovery-limits.ts';
 import type { ServerShell } from '#io/postgres/wal/server-shell.ts';
 import {
@@ -76,6 +77,18 @@ export async function raiseLimits(server: StartingServer, { ctx }: RunState): Pr
   const message = `the log of ${stanza} needs ${formatLimits(added)}, which was added to postgresql.auto.conf. After the recovery, ALTER SYSTEM RESET removes it`;
   ctx.report({ type: 'warning', message });
   return true;
+}
+
+/** The restored config has the port of the backup's time. pgBackRest's `pg1-port` is the one that the server needs now. */
+export async function adoptPort(server: StartingServer, { ctx }: RunState): Promise<void> {
+  const { stanza, shell, data } = server;
+  const port = (await readSettings(shell, stanza)).find(({ name }) => name === 'pg1-port')?.value;
+  const restored = (await readConfigValues(shell, server)).get('port') ?? '5432';
+  if (port === undefined || port === restored) return;
+
+  await shell(`printf '\\n%s\\n' ${quote(`port = ${port}`)} >> ${quote(`${data}/postgresql.auto.conf`)}`);
+  const message = `${stanza} had the port ${restored} at the backup, so port = ${port} was added to postgresql.auto.conf`;
+  ctx.report({ type: 'warning', message });
 }
 
 /** After `raiseLimits`: arguments that override the lower limits among the server's own arguments. */
