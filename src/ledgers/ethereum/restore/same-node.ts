@@ -8,6 +8,7 @@ import { tryParseJson } from '#core/parsing/json.ts';
 import { readOwnNode } from '#features/backup/chain/own-node.ts';
 import { readOrWarn } from '#features/restore/shared/unread.ts';
 import type { Context } from '#features/shared/context.ts';
+import { createStandingReader } from '#features/shared/inventory/retired-nodes.ts';
 import { readTextFile } from '#io/system/text-file.ts';
 import { fetchNodeId } from '#protocols/ethereum/nodes/node-id.ts';
 import { readSignedGenesisVersions } from '#vault/chain/genesis.ts';
@@ -20,9 +21,8 @@ export async function isSameChainNode(ctx: Context, chain: EthereumNode, backup:
   const { head, node: name } = backup;
   if (!head) return false;
 
-  const { id } = await readOwnNode(await ctx.openVault(), { ...chain, name }, await ctx.readTrustedKeys());
   const shownId = await readOrWarn(ctx, `the id of ${own?.name}`, () => fetchNodeId((method) => askNode(own, method)));
-  if (id !== undefined && shownId !== undefined && shownId !== id) return false;
+  if (!(await isSameOwnNode(ctx, chain, name, shownId))) return false;
 
   const hashes = await Promise.all(
     [own, ...others].map((node) =>
@@ -31,6 +31,31 @@ export async function isSameChainNode(ctx: Context, chain: EthereumNode, backup:
   );
   const shown = hashes.filter((hash) => hash !== undefined);
   return shown.length > 0 ? shown.includes(head.hash) : hasSameGenesis(ctx, chain, name);
+}
+
+/** All nodes of a network have the same blocks, so those do not show whose key and files the backups of `name` have. */
+async function isSameOwnNode(
+  ctx: Context,
+  chain: EthereumNode,
+  name: EthereumNode['name'],
+  shownId: string | undefined,
+): Promise<boolean> {
+  const vault = await ctx.openVault();
+  const keys = await ctx.readTrustedKeys();
+  const current = await readOwnNode(vault, chain, keys);
+  // `restore.nodeId` says nothing about the other name.
+  const restore = chain.restore && { ...chain.restore, nodeId: undefined };
+  const former = await readOwnNode(vault, { ...chain, name, ...(restore && { restore }) }, keys);
+  if (current.stored.size > 0 && former.stored.size === 0) return false;
+
+  const ids = [current.id, shownId].filter((id) => id !== undefined);
+  if (former.id !== undefined && ids.length > 0) return ids.every((id) => id === former.id);
+  if ((await createStandingReader(ctx, vault)({ name, kind: 'chain' })) !== 'elsewhere') return true;
+
+  const doubt = `the backups of ${name} are not used, because they may be those of another machine’s node`;
+  const remedy = `Only if ${chain.name} was called ${name}, give it that name in the config until it is recovered`;
+  ctx.report({ type: 'warning', message: `${doubt}. ${remedy}` });
+  return false;
 }
 
 /** For a network that is down. */

@@ -540,3 +540,23 @@ test('a retired chain is not restored into the config’s other chain', async ()
 
   expect(await recover('--node', 'chain', '--datadir', 'new')).toMatchObject({ error: { name: 'UnknownNode' } });
 });
+
+test('a lost node does not get the key of another node of its chain, whose backup is newer', async () => {
+  const rename = async (name: string) =>
+    writeFile(at('ledgerhold.yaml'), (await read('ledgerhold.yaml')).replace('"name":"chain"', `"name":"${name}"`));
+  const stop = await configure([OWN, {}], FILES);
+  await backUp();
+  const config = await read('ledgerhold.yaml');
+  await stop();
+
+  await writeFile(at('secrets/key'), KEYS.fresh.text);
+  await configure([FRESH, {}], FILES);
+  await rename('other');
+  await backUp();
+  await writeFile(at('ledgerhold.yaml'), config);
+  await rm(at('secrets/key'));
+
+  await recover('--node', 'chain', '--datadir', 'new', '--identity', 'identity.txt');
+
+  expect(await read('secrets/key')).toBe(KEYS.own.text);
+});
