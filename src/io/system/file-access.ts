@@ -88,9 +88,21 @@ export async function applyAccess(access: AccessByPath, paths: Iterable<string>,
     // A user may only choose among their own groups, and some file systems have no owners.
     // oxlint-disable-next-line ledgerhold/no-dropped-failure -- the access is checked before the start
     await lchown(path, self === 0 ? uid : stats.uid, gid).catch(() => {});
+    const mode = stored.mode & getAllowedBits(access, path);
     // Later steps write into a folder.
-    await chmod(path, stats.isDirectory() ? stored.mode | 0o700 : stored.mode);
+    await chmod(path, stats.isDirectory() ? mode | 0o700 : mode);
   }
+}
+
+/** A key that all may read is private in a closed folder. If that folder is open now, the key's own mode must protect it. */
+function getAllowedBits(access: AccessByPath, path: string): number {
+  const folders = listWithParents(dirname(path));
+  const isOpened = (search: number) =>
+    folders.some((folder) => ((access.get(folder)?.mode ?? search) & search) === 0) &&
+    folders.every((folder) => (statSync(folder).mode & search) !== 0);
+
+  if (isOpened(0o011)) return 0o700;
+  return isOpened(0o001) ? 0o770 : 0o777;
 }
 
 /** What belonged to the owner of its folder still does, so a person who prepares that folder can change the node's user. */
