@@ -64,6 +64,7 @@ export async function checkNodeDown({ own, plan }: Job, { ctx }: RunState): Prom
 
 function describeNodeConditions(job: Job): Record<'down' | 'key' | 'onlyCopy' | 'alive' | 'identity', RunCondition> {
   const name = job.own?.name ?? 'the node';
+  const reported = new Set<string | undefined>();
   return {
     down: {
       id: 'node-down',
@@ -85,7 +86,19 @@ function describeNodeConditions(job: Job): Record<'down' | 'key' | 'onlyCopy' | 
     onlyCopy: {
       id: 'only-copy',
       title: `no other node has the key of ${name}`,
-      read: () => checkWithQuorum(job, job.plan.saved?.last ?? job.plan.head, checkOnlyCopy),
+      read: async ({ ctx }) => {
+        // The monitor is no other member's node, and may be the old node under another address.
+        const last = job.plan.saved?.last ?? job.plan.head;
+        const seen = await checkWithQuorum(job, last, checkOnlyCopy, ({ isMonitor }) => isMonitor === true);
+        if (seen.isUnchecked === true && !reported.has(seen.detail)) {
+          reported.add(seen.detail);
+          ctx.report({
+            type: 'warning',
+            message: `not checked: whether a validator has the key of ${name} (${seen.detail})`,
+          });
+        }
+        return seen;
+      },
       remedy: 'Stop that copy for good, and run this again: two nodes with one key can split the chain.',
     },
     alive: {

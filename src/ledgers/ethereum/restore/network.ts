@@ -68,19 +68,21 @@ export async function isRunning({ plan, genesis, others = [], ctx: { clock } }: 
 
 /**
  * Makes a check that asks the other nodes. Another member's node may refuse this machine, or fail for days. It is left
- * out, like one that is down, if a quorum is on the branch of `last`: alone it can commit no block.
+ * out, like one that is down, if a quorum is on the branch of `last`: alone it can commit no block. The nodes that
+ * `isNeeded` selects are never left out.
  */
 export async function checkWithQuorum(
   job: Job,
   last: BlockRef,
   check: (job: Job, last: BlockRef) => Promise<StepCheck>,
+  isNeeded: (node: NamedNode) => boolean = () => false,
 ): Promise<StepCheck> {
   const seen = await check(job, last);
   if (seen.unread === undefined) return seen;
 
   const { own, others = [] } = job;
   const reads = await Promise.all(others.map((node) => tryRead(() => askHash(node, last.number))));
-  const readable = others.filter((_, at) => reads[at]?.failure === undefined);
+  const readable = others.filter((node, at) => isNeeded(node) || reads[at]?.failure === undefined);
   if (readable.length === others.length) return seen;
 
   const holders = others.filter((_, at) => reads[at]?.failure === undefined && reads[at]?.value === last.hash);

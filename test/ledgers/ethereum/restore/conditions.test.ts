@@ -185,3 +185,19 @@ test.each([
     });
   },
 );
+
+test('no quorum answers for a monitor that refuses us, because it may be the old node', async () => {
+  await using world = new ChainWorld('running');
+  await world.importBlocks();
+  world.writeKey('own');
+  const job = await world.prepareJob();
+  const monitor = {
+    name: 'the monitor',
+    isMonitor: true,
+    open: () => Promise.reject(new RpcRefused('the monitor', 403)),
+  };
+  const steps = listChainSteps({ ...job, others: [monitor, ...(job.others ?? [])] });
+  const run = { ctx: world.ctx, identity: undefined, notes: createNotes() };
+
+  expect(await readGuard(steps, 'only-copy', run)).toMatchObject({ state: 'not-done' });
+});
