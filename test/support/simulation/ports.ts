@@ -244,6 +244,14 @@ function openDestination(member: Member, process: Process<Simulation>): Destinat
       assertPresent();
       return store.has(key) ? vault.read(key) : undefined;
     },
+    readSize: async (key) => {
+      assertPresent();
+      return store.get(key)?.bytes.length;
+    },
+    async *list() {
+      assertPresent();
+      yield* vault.list('');
+    },
     mayRead: async () => true,
     check: async () => {
       assertPresent();
