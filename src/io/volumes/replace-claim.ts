@@ -1,5 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import * as z from 'zod';
+import { findClaimRefusal, isOverQuota, parseQuantity } from './admission.ts';
 import { ClaimNotReplaced } from './errors.ts';
 import type { Kubectl } from './kubectl.ts';
 import { listPods } from './preflight.ts';
@@ -8,6 +9,9 @@ import { ClaimMetadata, findClaimOperator, type RestoringClaim, Snapshot } from 
 
 /** The time of the plan that has made a claim, so that a repeated restore keeps it. */
 const PLAN_ANNOTATION = 'ledgerhold/restore-plan';
+
+/** For a deleted claim to go, and then for its quota to become free. */
+const WAIT_SECONDS = 120;
 
 const RIGHTS = ['create persistentvolumeclaims', 'delete persistentvolumeclaims', 'patch persistentvolumes'];
 const BIND_RIGHTS = ['volumesnapshotcontents', 'volumesnapshots'].map(
@@ -37,7 +41,7 @@ export const describeClaim = (name: string, { adopted }: ClaimReplacement): stri
   `the claim ${name}${adopted.length === 0 ? '' : `, keeping ${adopted.join(' and ')}`}`;
 
 /**
- * Checks the rights and the snapshot for replacing a claim with `wanted`, and changes nothing. Undefined if this plan has
+ * Checks the rights, the snapshot and the cluster's policies for replacing a claim with `wanted`, and changes nothing. Undefined if this plan has
  * replaced it already. Rejects with `ClaimNotReplaced` or `KubectlFailed`.
  */
 export async function prepareClaimReplacement(
@@ -82,6 +86,21 @@ export async function prepareClaimReplacement(
     );
 
   const { adopted, ...present } = adoptPresentStorage(wanted, current);
+  const annotations = { ...metadata.annotations, [PLAN_ANNOTATION]: plan };
+  const marked = { ...wanted, ...present, metadata: { ...metadata, annotations } };
+
+  const storage = current?.spec.resources?.requests.storage ?? '0';
+  const refusal = await findClaimRefusal(
+    marked,
+    current && { storageClass: current.spec.storageClassName, storage },
+    kubectl,
+  );
+  if (refusal !== undefined)
+    throw refuse(
+      `the cluster would refuse the new one: ${refusal}`,
+      'Change the quota, limit range or policy that refuses it, and run this again.',
+    );
+
   return {
     adopted,
     async assertUnused() {
@@ -95,16 +114,25 @@ export async function prepareClaimReplacement(
       if (old !== undefined) await kubectl.runJson(['patch', 'persistentvolume', old, `--patch=${keep}`], z.object({}));
       await kubectl.remove('persistentvolumeclaim', name);
       for (let seconds = 0; (await findClaim()) !== undefined; seconds += 1) {
-        if (seconds === 120) throw refuse('it is still there after its deletion', 'Stop what holds or creates it.');
-        await sleep(1000, undefined, { signal }).catch(() => signal.throwIfAborted());
+        if (seconds === WAIT_SECONDS)
+          throw refuse('it is still there after its deletion', 'Stop what holds or creates it.');
+        await waitOneSecond(signal);
       }
-      const annotations = { ...metadata.annotations, [PLAN_ANNOTATION]: plan };
-      const marked = { ...wanted, ...present, metadata: { ...metadata, annotations } };
-      await kubectl.runJson(['create', '--filename=-'], z.object({}), marked);
-      return old;
+      for (let seconds = 0; ; seconds += 1) {
+        try {
+          await kubectl.runJson(['create', '--filename=-'], z.object({}), marked);
+          return old;
+        } catch (error) {
+          if (seconds === WAIT_SECONDS || !isOverQuota(error)) throw error;
+        }
+        await waitOneSecond(signal);
+      }
     },
   };
 }
+
+const waitOneSecond = (signal: AbortSignal): Promise<void> =>
+  sleep(1000, undefined, { signal }).catch(() => signal.throwIfAborted());
 
 /** A node that catches up needs its present size again. A snapshot fits every storage class of its driver. */
 function adoptPresentStorage({ metadata, spec }: RestoringClaim, current: z.infer<typeof CurrentClaim> | undefined) {
@@ -113,8 +141,8 @@ function adoptPresentStorage({ metadata, spec }: RestoringClaim, current: z.infe
 
   // While a claim is being expanded, its request is larger than its capacity.
   const sizes = [current?.spec.resources?.requests.storage, current?.status?.capacity?.storage];
-  const [storage] = sizes.filter((size) => size !== undefined).sort((a, b) => parseBytes(b) - parseBytes(a));
-  if (storage !== undefined && parseBytes(storage) > parseBytes(spec.resources.requests.storage)) {
+  const [storage] = sizes.filter((size) => size !== undefined).sort((a, b) => parseQuantity(b) - parseQuantity(a));
+  if (storage !== undefined && parseQuantity(storage) > parseQuantity(spec.resources.requests.storage)) {
     next.resources = { requests: { storage } };
     adopted.push(`the size ${storage}`);
   }
@@ -126,13 +154,4 @@ function adoptPresentStorage({ metadata, spec }: RestoringClaim, current: z.infe
     adopted.push(`the storage class ${storageClass}`);
   }
   return { spec: next, adopted };
-}
-
-/** A quantity of Kubernetes, such as `1536Mi`, `2G` or `1e9`. The API server writes `1.1Gi` in thousandths, with `m`. */
-function parseBytes(quantity: string): number {
-  const [, number, unit, binary] = /^([\d.]+)([kKMGTPEm])(i)?$/.exec(quantity) ?? [];
-  if (unit === undefined) return Number(quantity);
-
-  const power = unit === 'm' ? -1 : 'KMGTPE'.indexOf(unit.toUpperCase()) + 1;
-  return Number(number) * (binary === undefined ? 1000 : 1024) ** power;
 }

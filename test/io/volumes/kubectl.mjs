@@ -17,6 +17,7 @@ const { values, positionals } = parseArgs({
     output: { ...text, short: 'o' },
     filename: { ...text, short: 'f' },
     patch: { ...text, short: 'p' },
+    'dry-run': text,
     selector: text,
     type: text,
     wait: text,
@@ -112,6 +113,10 @@ function remove() {
 
 /** Makes the volume of a claim from its snapshot. */
 function createClaim({ metadata, spec }) {
+  if (values['dry-run'] === 'server') {
+    if (!existsSync(claimed(metadata.name))) return { metadata, spec };
+    fail(`Error from server (AlreadyExists): persistentvolumeclaims "${metadata.name}" already exists`);
+  }
   if (existsSync(claimed(metadata.name))) fail(`The PersistentVolumeClaim "${metadata.name}" is invalid: spec: Forbidden`);
   copy(snapshotted(spec.dataSource.name), claimed(metadata.name));
   return { metadata, spec };

@@ -24,8 +24,9 @@ function openCluster(objects: Record<string, object>) {
   const kubectl: Kubectl = {
     isAllowed: async () => true,
     remove: async () => {},
-    runJson: async ([verb, kind = ''], answer, input) => {
+    runJson: async ([verb, kind = '', ...options], answer, input) => {
       if (verb === 'get') return answer.parse(objects[kind]);
+      if (options.includes('--dry-run=server')) return answer.parse(input);
       created.push(input as object);
       objects['volumesnapshot'] = { status: { readyToUse: true, boundVolumeSnapshotContentName: 'new' } };
       return answer.parse({ metadata: { name: 'new' } });

@@ -1,4 +1,5 @@
 import { randomUUID } from 'node:crypto';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll } from '@jest/globals';
 import { createTempFolder } from '../../chain/geth.ts';
 import { type ApiServer, defineSnapshotResource, startApiServer } from '../../deploy/api-server.ts';
@@ -116,6 +117,15 @@ class VolumeSite extends ParticipantSite {
     await this.startPod();
   }
 
+  async freeQuotaAfterDeletion(): Promise<void> {
+    const isGone = async () => (await this.kubectl(`get pvc ${this.claim} --ignore-not-found`)) === '' || undefined;
+    await pollUntilDefined(isGone, 'the deletion of the claim', 500);
+    await sleep(2000);
+    await this.patch('ResourceQuota/limit', {
+      status: { used: { persistentvolumeclaims: '0', 'requests.storage': '0' } },
+    });
+  }
+
   /** Resolves to the folder of the copy. */
   async takeSnapshot(): Promise<string> {
     const folder = `snapshots/${randomUUID()}`;
@@ -206,6 +216,7 @@ const restrictClaims = (kind: string, spec: object, status?: object): Change<Vol
   remedy: { cause: /quota|minimum storage/i, follow: (site) => site.kubectl(`delete ${kind} limit`) },
 });
 
+const ONE_CLAIM = { persistentvolumeclaims: '1', 'requests.storage': '1Gi' };
 const NO_CLAIMS = { 'disk.storageclass.storage.k8s.io/persistentvolumeclaims': '0' };
 
 export const VOLUME_CHANGES: Changes<VolumeSite> = {
@@ -268,6 +279,14 @@ export const VOLUME_CHANGES: Changes<VolumeSite> = {
     { hard: NO_CLAIMS },
     { hard: NO_CLAIMS, used: NO_CLAIMS },
   ),
+  'the claim fills its quota': {
+    async make(site) {
+      await site.apply(define('v1', 'ResourceQuota', 'limit', { spec: { hard: ONE_CLAIM } }));
+      await site.patch('ResourceQuota/limit', { status: { hard: ONE_CLAIM, used: ONE_CLAIM } });
+      // The test plays the quota's controller, which is late.
+      void site.freeQuotaAfterDeletion();
+    },
+  },
   'the namespace was given a minimum size for claims': restrictClaims('LimitRange', {
     limits: [{ type: 'PersistentVolumeClaim', min: { storage: '2Gi' } }],
   }),
