@@ -86,6 +86,7 @@ export const ANSWERS = {
       program: z.string().optional(),
       mayWrite: z.boolean(),
       ours: z.boolean(),
+      isOutsider: z.literal(true).optional(),
       isWriting: z.boolean().optional(),
     }),
   ),

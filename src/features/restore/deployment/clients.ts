@@ -27,7 +27,7 @@ export const requireNoOtherClients = (
   read: async (run) => {
     const clients = await listBlocking(run);
     if (typeof clients === 'string') return run.isDryRun === true ? cannotTell(clients) : DONE;
-    const others = clients.filter((client) => !client.ours && !mayBeNode(client));
+    const others = clients.filter((client) => !client.ours && (client.isOutsider === true || !mayBeNode(client)));
     return others.length === 0 || isOverruled(run, id)
       ? DONE
       : notDone(`its databases are in use by ${others.map(({ text }) => text).join(', ')}`);

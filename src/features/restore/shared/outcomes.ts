@@ -107,6 +107,7 @@ export const ReplacedInstanceClients = z.strictObject({
       program: z.string().optional(),
       mayWrite: z.boolean(),
       ours: z.boolean(),
+      isOutsider: z.literal(true).optional(),
       isWriting: z.boolean().optional(),
     }),
   ),

@@ -12,6 +12,8 @@ export interface DatabaseClient {
   readonly mayWrite: boolean;
   /** Whether the client is one of ledgerhold's own connections, which may be about to close. */
   readonly ours: boolean;
+  /** Set if its user may write, but is neither ours nor an owner of the tables, such as a monitor with a superuser's login. */
+  readonly isOutsider?: true | undefined;
   /** Whether the client has written in a transaction that is still open. */
   readonly isWriting?: boolean | undefined;
 }
@@ -58,10 +60,11 @@ export async function listDatabaseClients(
   );
   // Connecting for our own sessions would leave another one for the next call to find.
   const hasOthers = rows.some(([, , program]) => program !== OWN_APPLICATION_NAME);
-  const readers = hasOthers ? await listReadOnlyUsers(connect) : [];
+  const { readers = [], outsiders = [] } = hasOthers ? await classifyUsers(connect) : {};
   const clients = rows.map(([user, type, program, address, since, writing]) => {
     const isWriting = writing === 't';
     const ours = program === OWN_APPLICATION_NAME;
+    const outsider = outsiders.includes(user ?? '') && { isOutsider: true as const };
     if (type === null && ours) return { text: `${program} (user ${user})`, program, mayWrite: false, ours, isWriting };
     if (type === null) {
       const mayWrite = !readers.includes(user ?? '');
@@ -70,6 +73,7 @@ export async function listDatabaseClients(
         mayWrite,
         ours: false,
         isWriting,
+        ...outsider,
       };
     }
     const mayWrite = type !== 'client backend' || !(ours || readers.includes(user ?? ''));
@@ -80,6 +84,7 @@ export async function listDatabaseClients(
       mayWrite,
       ours,
       isWriting,
+      ...outsider,
     };
   });
   const passive = blocksRename ? await listPassiveClients(session, databaseName) : [];
@@ -120,19 +125,30 @@ function formatWriteActivitySuffix(mayWrite: boolean, isWritingNow: boolean): st
   return mayWrite ? '' : ', only reads';
 }
 
-/** Lists the users that cannot change any table, under any of their roles. Empty if the connection fails. */
-async function listReadOnlyUsers(connect: () => Promise<OwnedSession>): Promise<string[]> {
+/** `readers` cannot change any table, under any of their roles. Both lists are empty if the connection fails. */
+async function classifyUsers(
+  connect: () => Promise<OwnedSession>,
+): Promise<{ readers: string[]; outsiders: string[] }> {
+  // `pg_has_role` is true for every role of a superuser.
   const rows = await tryQuery(
     connect,
-    `SELECT rolname FROM pg_roles u WHERE rolcanlogin AND NOT EXISTS (
-         SELECT FROM pg_roles r WHERE pg_has_role(u.oid, r.oid, 'MEMBER') AND (r.rolsuper
-           OR r.oid = (SELECT datdba FROM pg_database WHERE datname = current_database())
-           OR EXISTS (SELECT FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace
-             WHERE relkind IN ('r', 'p', 'v', 'f') AND nspname NOT LIKE 'pg\\_%' AND nspname <> 'information_schema'
-               AND (has_table_privilege(r.oid, c.oid, 'INSERT, UPDATE, DELETE, TRUNCATE')
-                 OR has_any_column_privilege(r.oid, c.oid, 'INSERT, UPDATE')))))`,
+    `WITH tables AS (SELECT c.oid, relowner, relkind FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace
+         WHERE relkind IN ('r', 'p', 'v', 'f') AND nspname NOT LIKE 'pg\\_%' AND nspname <> 'information_schema'),
+       owners AS (SELECT DISTINCT relowner FROM tables WHERE relkind IN ('r', 'p'))
+     SELECT rolname,
+       EXISTS (SELECT FROM pg_roles r WHERE pg_has_role(u.oid, r.oid, 'MEMBER') AND (r.rolsuper
+         OR r.oid = (SELECT datdba FROM pg_database WHERE datname = current_database())
+         OR EXISTS (SELECT FROM tables t WHERE has_table_privilege(r.oid, t.oid, 'INSERT, UPDATE, DELETE, TRUNCATE')
+           OR has_any_column_privilege(r.oid, t.oid, 'INSERT, UPDATE')))),
+       rolname <> session_user AND NOT (SELECT bool_or(relowner = u.oid
+         OR NOT u.rolsuper AND pg_has_role(u.oid, relowner, 'MEMBER')) FROM owners)
+     FROM pg_roles u WHERE rolcanlogin`,
   );
-  return (rows ?? []).map(([user]) => user ?? '');
+  const select = (isWanted: (row: SqlRow) => boolean) => (rows ?? []).filter(isWanted).map(([user]) => user ?? '');
+  return {
+    readers: select(([, mayWrite]) => mayWrite === 'f'),
+    outsiders: select(([, mayWrite, isOutsider]) => mayWrite === 't' && isOutsider === 't'),
+  };
 }
 
 /** Counts the rows changed since the server's statistics were reset. Undefined if the query fails. */
