@@ -14,7 +14,7 @@ import { listVaultSubfolderNames } from '#vault/logs/manifests.ts';
 import { findNewestManifest } from '#vault/sets/newest.ts';
 import { UnknownNode } from '../../shared/config.ts';
 import { type Context, findConfiguredContext, type VaultContext } from '../../shared/context.ts';
-import { isInConfig, listScheduledLogs } from '../../shared/inventory/retired-nodes.ts';
+import { createStandingReader, isInConfig, listScheduledLogs } from '../../shared/inventory/retired-nodes.ts';
 import { loadHooks } from '../../shared/ledger-table.ts';
 import { UsageError } from '../../shared/usage-error.ts';
 import type { RunnablePlan } from '../contracts/recovery.ts';
@@ -69,6 +69,7 @@ export async function resolveFormerNames<Ctx extends VaultContext, Request exten
   // A chain, and a vault that is named by its address, are planned without the config.
   const needsEntry = (backup: Backup) => isRun || ('components' in backup && ctx.access.vault === undefined);
   assertConfigured(ctx, formers.filter(needsEntry), named, names);
+  if (!undo) await assertNoUnprovenName(ctx, formers, request, names);
   return [withFormerNames(given, names), renameRequest(request, names)];
 }
 
@@ -221,6 +222,35 @@ function assertConfigured(
     `${unknown} has backups, but no node of the config is known to have its identity`,
     `Add ${unknown} to the config again, with the places to restore it to. If it is there under a new name, call it ${unknown} until it is recovered.`,
   );
+}
+
+/** A node without a database or a backup has nothing that shows its identity, so only a person knows its former name. */
+async function assertNoUnprovenName(
+  ctx: Context,
+  formers: readonly Backup[],
+  request: RestorePlanRequest,
+  names: CurrentNames,
+): Promise<void> {
+  const { nodes } = ctx.config;
+  const node =
+    nodes.find(({ name }) => name === request.node) ??
+    (listNamedNodes(request).length === 0 && nodes.length === 1 ? nodes[0] : undefined);
+  if (node === undefined || isChainNode(node) || Object.keys(node.components).length > 0) return;
+
+  const vault = await ctx.openVault();
+  if (getFormerName(names, node.name) !== node.name || (await findNewestManifest(vault, node.name)) !== undefined)
+    return;
+
+  const readStanding = createStandingReader(ctx, vault);
+  for (const { node: former, protocol } of formers) {
+    if (protocol !== node.protocol || names.has(former) || isInConfig(ctx.config, former)) continue;
+    if ((await readStanding({ name: former, kind: 'sets' })) !== 'retired') continue;
+
+    throw new UsageError(
+      `${node.name} has no backup, and nothing shows whether it is the node that was backed up as ${former}`,
+      `Only if ${node.name} was called ${former}, give it that name in the config until it is recovered. \`ledgerhold list\` lists all backups.`,
+    );
+  }
 }
 
 function withFormerNames<Ctx extends VaultContext>(ctx: Ctx, currentNames: CurrentNames): Ctx {
