@@ -130,8 +130,12 @@ export function formatPositionDrop({ component, counter, from, to }: PositionDro
   return `${formatCounterName(counter, unit)} of ${component} fell from ${before} to ${after}`;
 }
 
-/** `byLog`: the advice for a node whose transaction log has the state from before its fall. */
-export function describeRollback({ node, seq, drops }: Rollback, byLog?: string): { message: string; remedy: string } {
+/** `byLog`: the advice for a node whose transaction log has the state from before its fall. `usable`: the backup to restore. */
+export function describeRollback(
+  { node, seq, drops }: Rollback,
+  byLog?: string,
+  usable = formatSetId(node, seq),
+): { message: string; remedy: string } {
   const kept = formatSetId(node, seq);
   if (isProvisional({ drops }))
     return {
@@ -141,9 +145,9 @@ export function describeRollback({ node, seq, drops }: Rollback, byLog?: string)
   if (getRollbackKind({ drops }) === 'source')
     return {
       message: `${node} may have lost its data: ${drops.map(formatPositionDrop).join(', ')}, and no restore is recorded. Backups of the replacement do not count, and those up to ${kept} are kept`,
-      remedy: `Restore it: \`ledgerhold restore plan --set ${kept}\`. After the next backup, or if the replacement has all the data, run \`ledgerhold accept-rollback --node ${node}\`.`,
+      remedy: `Restore it: \`ledgerhold restore plan --set ${usable}\`. After the next backup, or if the replacement has all the data, run \`ledgerhold accept-rollback --node ${node}\`.`,
     };
-  const restore = byLog ?? `Restore it: \`ledgerhold restore plan --set ${kept}\`.`;
+  const restore = byLog ?? `Restore it: \`ledgerhold restore plan --set ${usable}\`.`;
   return {
     message: `${node} has gone back without a recorded restore: ${drops.map(formatPositionDrop).join(', ')}. ${kept}, the last backup from before, is kept`,
     remedy: `${restore} Afterwards, or if the older state is intended, run \`ledgerhold accept-rollback --node ${node}\`.`,

@@ -32,7 +32,7 @@ import { createDaysReader } from './views/days.ts';
 import { readFailures } from './views/failures.ts';
 import { readMembersView } from './views/members.ts';
 import { type Assess, createOverviewChecks, readOverview } from './views/overview.ts';
-import { readRecovery, readRecoverySteps } from './views/recovery.ts';
+import { findBackupBeforeFall, readRecovery, readRecoverySteps } from './views/recovery.ts';
 import { readReport } from './views/report.ts';
 import { readTrend } from './views/trend.ts';
 import { createVerdictWatch, isSeenDamage } from './views/verdict-watch.ts';
@@ -127,11 +127,11 @@ function createVaultSource(
     const checks = await cache.read('checks', { maxAgeMs: Infinity }, async () => createOverviewChecks(ctx, isOffline));
     return checks(isPartial);
   };
-  const listSeenDamage: VaultReader['listSeenDamage'] = async () => {
-    if (!verdict.hasDamage()) return [];
-    const reuse = { version: await readVersion(), maxAgeMs: MAX_AGE_MS[store] };
-    return (await cache.read('damage', reuse, () => assess(true))).findings.filter(isSeenDamage);
-  };
+  const assessVault = async () =>
+    cache.read('vault checks', { version: await readVersion(), maxAgeMs: MAX_AGE_MS[store] }, () => assess(true));
+  const listSeenDamage: VaultReader['listSeenDamage'] = async () =>
+    verdict.hasDamage() ? (await assessVault()).findings.filter(isSeenDamage) : [];
+  const findKeptBackup: VaultReader['findKeptBackup'] = (node) => findBackupBeforeFall(vault, node, assessVault);
   const withReader =
     <Query, Data>(read: (reader: VaultReader, query: Query) => Promise<Data>) =>
     async (query: Query) => {
@@ -140,7 +140,10 @@ function createVaultSource(
         const reuse = { version: await readVersion(), maxAgeMs: Infinity };
         return cache.read(`failed tests ${node} ${from}`, reuse, () => listFailedTests(vault, node, trust, from));
       };
-      return read({ ctx, configured, vault, trust, nodes, listSeenDamage, listFailedTests: readFailedTests }, query);
+      return read(
+        { ctx, configured, vault, trust, nodes, listSeenDamage, findKeptBackup, listFailedTests: readFailedTests },
+        query,
+      );
     };
 
   return {
@@ -179,7 +182,7 @@ function createVaultSource(
       failures: withReader(readFailures),
       members: withReader(readMembersView),
       recovery: withReader(readRecovery),
-      steps: (query) => readRecoverySteps(ctx, isOffline ? undefined : configured, query),
+      steps: (query) => readRecoverySteps(ctx, isOffline ? undefined : configured, query, findKeptBackup),
       report: withReader(readReport),
       runbook: async (query) => ({ markdown: renderRunbook((await readRunbook(query)).markdown, setup) }),
     },

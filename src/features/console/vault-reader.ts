@@ -18,6 +18,8 @@ export interface VaultReader {
   readonly nodes: readonly NodeActivityJson[];
   /** The missing and cut files that the checks see. Makes no request unless the Overview has shown some. */
   readonly listSeenDamage: () => Promise<readonly HealthFinding[]>;
+  /** After a node has gone back: the backup from before that the Overview names. */
+  readonly findKeptBackup: (node: string) => Promise<string | undefined>;
   /** As `listFailedTests`, but read only once for each state of the vault. */
   readonly listFailedTests: (node: string, from: number) => Promise<readonly CopyDrillRecord[]>;
 }

@@ -47,7 +47,14 @@ import type {
 import { readNextRun } from './schedule.ts';
 import { readRecordedSchedule } from './schedules.ts';
 import { omitBackupsTooFarApart } from './sequencers.ts';
-import { type Candidates, getOldestTime, type JudgedSet, openCandidates, toUsableBackup } from './sets.ts';
+import {
+  type Candidates,
+  findUsableUpTo,
+  getOldestTime,
+  type JudgedSet,
+  openCandidates,
+  toUsableBackup,
+} from './sets.ts';
 
 /** Reads what the checks need of each node, and each thing once. Make a new one for each pass over the checks. */
 export interface Inspector extends InspectorPorts {
@@ -264,8 +271,8 @@ async function chooseBackupBeforeFall(
   const newer = fitting ?? others.usable;
   const seq = await findSeqBeforeFall(inspector.vault, newer?.set?.manifest);
   const sets = inspector.listSets(node);
-  const kept = seq === undefined ? undefined : await sets.read(seq);
-  if (kept === undefined || kept.rejection !== undefined) return backups;
+  const kept = seq === undefined ? undefined : await findUsableUpTo(sets, seq);
+  if (kept === undefined) return backups;
 
   const related = await inspector.readRelatedCaptures(node, kept.status);
   const text = `${newer?.id} was taken after ${node.name} went back, and lacks what only ${kept.id} has`;

@@ -10,6 +10,7 @@ import {
   toUnknownFinding,
   toWarnFinding,
 } from '#core/checks/results.ts';
+import { readOrElse } from '#core/errors.ts';
 import { assertBackupAllowed, listPossiblyReplacedSources } from '#core/restore/backup-guard.ts';
 import { describeOpenRun } from '#core/restore/open-step.ts';
 import { describeRollback, isProvisional } from '#core/sets/rollback.ts';
@@ -43,7 +44,7 @@ import { historyGapCheck, retentionWaitCheck } from './retention.ts';
 import type { CheckJob } from './run.ts';
 import { scheduleCheck } from './schedule.ts';
 import { schemaCheck } from './schema.ts';
-import { getOldestTime } from './sets.ts';
+import { findUsableUpTo, getOldestTime } from './sets.ts';
 import { listStandstills, STANDSTILL_REMEDY, standstillCheck } from './standstill.ts';
 import { findUnretainedSnapshots } from './unretained-snapshots.ts';
 
@@ -406,7 +407,13 @@ const rollbackCheck: VaultCheck = {
   appliesTo: ({ kind }) => kind === 'sets',
   run: async (node, inspector) =>
     mapConcurrent(await inspector.readOpenRollbacks(node), async (rollback) => {
-      const { message, remedy } = describeRollback(rollback, await adviseTimeBeforeFall(inspector, rollback));
+      const usable = await readOrElse(
+        () => findUsableUpTo(inspector.listSets(node), rollback.seq),
+        // oxlint-disable-next-line ledgerhold/no-dropped-failure -- the alarm must not depend on it, and names the kept backup
+        () => undefined,
+      );
+      const byLog = await adviseTimeBeforeFall(inspector, rollback);
+      const { message, remedy } = describeRollback(rollback, byLog, usable?.id);
       if (isProvisional(rollback)) return toWarnFinding('REPLACEMENT_UNCONFIRMED', message, remedy);
       return { ...toFailFinding('NODE_WENT_BACK', message, remedy), occurrence: String(rollback.seq) };
     }),

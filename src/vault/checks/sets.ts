@@ -59,6 +59,15 @@ export function openCandidates(node: CheckedNode, ports: InspectorPorts): Candid
   };
 }
 
+/** The newest set up to this number that can be restored. */
+export async function findUsableUpTo(sets: Candidates, seq: number): Promise<JudgedSet | undefined> {
+  const last = await sets.read(seq);
+  if (last.rejection === undefined) return last;
+
+  for await (const set of sets) if (set.status.seq < seq && set.rejection === undefined) return set;
+  return undefined;
+}
+
 /** Reads all facts about a set, also the costly ones. */
 async function readBackup(
   node: CheckedNode,

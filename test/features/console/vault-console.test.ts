@@ -46,7 +46,7 @@ describe('the console’s views', () => {
   });
 
   test('after a node has gone back, the Overview, the plan and the commands name the backup from before', async () => {
-    const { read, vault } = await openCopy();
+    const { read, vault, keys, clock, wait } = await openCopy();
     const drops = [{ component: 'participant', counter: 'ledger-end', from: '5000', to: '100' }];
     const about = { format: 'ledgerhold/rollback/1', ...NODE, n: 1, at: NOW.toISOString() };
     const fall = { ...about, seq: 28, manifest: '0'.repeat(64), drops };
@@ -63,6 +63,17 @@ describe('the console’s views', () => {
       reason: expect.stringContaining('validator-1/30 was taken after validator-1 went back'),
     });
     expect((await read('steps', NODE)).summary[0]).toContain('restores validator-1/28,');
+
+    const trust = await resolveTrustedKeys(vault, [keys.publicKey]);
+    await recordResults({ vault, trust, network: NETWORK, signer: keys.signer, clock, by: 'verify' }, NODE.node, [
+      { kind: 'damaged', seq: 28, file: 'participant.bin', text: 'it has changed' },
+    ]);
+    wait(120);
+    const { assessment } = await read('overview');
+    expect(assessment.recovery.find(({ node }) => node === NODE.node)?.backup).toBe('validator-1/27');
+    expect(assessment.findings.find(({ alarm }) => alarm === 'NODE_WENT_BACK')?.remedy).toContain('validator-1/27');
+    expect((await read('recovery', NODE)).steps[0]?.command).toContain('--set validator-1/27');
+    expect((await read('steps', NODE)).summary[0]).toContain('restores validator-1/27,');
   });
 
   test('a backup whose node did not start in a test is not shown as good, until it passes a test itself', async () => {

@@ -43,7 +43,7 @@ export async function readRecovery(reader: VaultReader, { node }: ViewQuery<'rec
     readRestores(reader, node),
     readOpenRecovery(reader, node, identity),
     listUnreadableRestoreEntries(reader, node),
-    findBackupBeforeFall(reader.vault, node),
+    reader.findKeptBackup(node),
   ]);
   return {
     open,
@@ -68,9 +68,10 @@ export async function readRecoverySteps(
   ctx: VaultContext,
   configured: Context | undefined,
   { node }: ViewQuery<'steps'>,
+  findKeptBackup: VaultReader['findKeptBackup'],
 ): Promise<ViewData<'steps'>> {
   try {
-    const kept = await findBackupBeforeFall(await ctx.openVault(), node);
+    const kept = await findKeptBackup(node);
     if (configured === undefined) return await planByVault(ctx, node, kept);
     const { previewRecovery } = await import('../../restore/run/preview.ts');
     const { summary, facts, steps } = await previewRecovery(configured, node, kept);
@@ -128,9 +129,17 @@ async function readRestores({ vault }: VaultReader, node: string): Promise<Recov
 }
 
 /** Undefined unless the node's newest backup continues from a fall that nobody has accepted. */
-async function findBackupBeforeFall(vault: Vault, node: string): Promise<string | undefined> {
+export async function findBackupBeforeFall(
+  vault: Vault,
+  node: string,
+  assess: () => Promise<ViewData<'overview'>['assessment']>,
+): Promise<string | undefined> {
   const seq = await findSeqBeforeFall(vault, await findNewestManifest(vault, node));
-  return seq === undefined ? undefined : formatSetId(node, seq);
+  if (seq === undefined) return undefined;
+
+  // The checks name an older backup if that one cannot be restored.
+  const usable = (await assess()).recovery.find((each) => each.node === node)?.backup;
+  return usable && Number(usable.split('/')[1]) < seq ? usable : formatSetId(node, seq);
 }
 
 /** `kept`: the backup that `status` tells the operator to restore. */
@@ -145,7 +154,7 @@ function listRestoreSteps(
   const caution =
     kept === undefined
       ? ''
-      : ` ${node} has gone back, and ${kept} is the last backup from before. To compare it with the newest state, replace --set with --node ${node}.`;
+      : ` ${node} has gone back, and ${kept} is the last usable backup from before. To compare it with the newest state, replace --set with --node ${node}.`;
   const isConfigured = listConfiguredNodes(configured).some(({ name }) => name === node);
   if (!isConfigured) {
     const command = formatVaultCommand(reader, 'restore', 'plan', ...choice, '--out', `restore-${node}.json`);
