@@ -92,7 +92,7 @@ async function runRestoreCheck(
   }
   if (rpc !== undefined)
     throw new UsageError(`--rpc is for a chain, but ${file} is not a chain’s plan`, 'Leave it out.');
-  const ctx = await resolveNamesOfPlan(await loadRestoreContext(cli, access), plan);
+  const ctx = await resolveNamesOfPlan(await loadRestoreContext(cli, access), plan, { mayLackNodes: true });
   // These ledgers have no positions to compare, so their steps give the verdict.
   const ledger = 'protocol' in plan ? await loadHooks(ctx.ledgers, 'restore', plan.protocol) : undefined;
   const own = ledger?.buildRecovery ? await checkRecoverySteps(ctx, file) : [];

@@ -73,8 +73,12 @@ export async function resolveFormerNames<Ctx extends VaultContext, Request exten
   return [withFormerNames(given, names), renameRequest(request, names)];
 }
 
-/** The context for a plan that exists. */
-export async function resolveNamesOfPlan<Ctx extends VaultContext>(given: Ctx, plan: RunnablePlan): Promise<Ctx> {
+/** The context for a plan that exists. `mayLackNodes`: the caller itself reports a node that the config lacks. */
+export async function resolveNamesOfPlan<Ctx extends VaultContext>(
+  given: Ctx,
+  plan: RunnablePlan,
+  { mayLackNodes = false } = {},
+): Promise<Ctx> {
   const ctx = findConfiguredContext(given);
   const planned = 'node' in plan ? [plan.node] : 'parts' in plan ? plan.parts.map(({ node }) => node) : [];
   if (ctx?.config.network !== plan.network || planned.every((name) => isScheduled(ctx, name))) return given;
@@ -89,7 +93,7 @@ export async function resolveNamesOfPlan<Ctx extends VaultContext>(given: Ctx, p
     if (planned.some((name) => renaming.names.has(name)))
       for (const [former, current] of renaming.names) names.set(former, current);
 
-  if (!isOwnPlan(plan)) assertConfigured(ctx, formers, planned, names);
+  if (!isOwnPlan(plan) && !mayLackNodes) assertConfigured(ctx, formers, planned, names);
   return withFormerNames(given, names);
 }
 
