@@ -1,6 +1,7 @@
 import type { BlockRef } from '#core/chain/chain.ts';
 import { readOrElse, tryRead } from '#core/errors.ts';
 import { cannotTell, DONE, notDone, type StepCheck } from '#core/restore/steps.ts';
+import { RpcHostRefused, RpcRefused } from '#io/http/json-rpc-errors.ts';
 import { pause } from '#local/timers.ts';
 import { toMilliseconds } from '#protocols/ethereum/blocks/timestamp.ts';
 import { countBftAgreement } from '#protocols/ethereum/nodes/quorum.ts';
@@ -66,10 +67,12 @@ export async function isRunning({ plan, genesis, others = [], ctx: { clock } }: 
   return (await Promise.all(answers)).includes(true);
 }
 
+const isRefusal = (failure: unknown): boolean => failure instanceof RpcRefused || failure instanceof RpcHostRefused;
+
 /**
- * Makes a check that asks the other nodes. Another member's node may refuse this machine, or fail for days. It is left
- * out, like one that is down, if a quorum is on the branch of `last`: alone it can commit no block. The nodes that
- * `isNeeded` selects are never left out.
+ * Makes a check that asks the other nodes. Another member's node may refuse this machine. It is left out, like one that
+ * is down, if a quorum is on the branch of `last`: alone it can commit no block. A node that merely fails may be our own
+ * old one, so it is never left out. Nor are those that `isNeeded` selects.
  */
 export async function checkWithQuorum(
   job: Job,
@@ -82,7 +85,7 @@ export async function checkWithQuorum(
 
   const { own, others = [] } = job;
   const reads = await Promise.all(others.map((node) => tryRead(() => askHash(node, last.number))));
-  const readable = others.filter((node, at) => isNeeded(node) || reads[at]?.failure === undefined);
+  const readable = others.filter((node, at) => isNeeded(node) || !isRefusal(reads[at]?.failure));
   if (readable.length === others.length) return seen;
 
   const holders = others.filter((_, at) => reads[at]?.failure === undefined && reads[at]?.value === last.hash);
