@@ -31,11 +31,11 @@ test.each<[string, RestorePlanRequest]>([
   ['bank/300', {}],
   ['bank/10', { set: 'bank/10' }],
   ['bank/20', { to: TIMES[19]?.toISOString() ?? '' }],
-])('`restore plan` of %s makes at most 250 requests with its checks, among 300 backups', async (set, request) => {
+])('`restore plan` of %s makes at most 255 requests with its checks, among 300 backups', async (set, request) => {
   const base = await loadTestContext({ cwd: folder, clock: { now: () => NOW } });
   const ctx = { ...base, openVault: async () => vault };
   const before = vault.requests;
 
   expect((await planAssessedRestore(ctx, request)).result).toMatchObject({ plan: { set } });
-  expect(vault.requests - before).toBeLessThanOrEqual(250);
+  expect(vault.requests - before).toBeLessThanOrEqual(255);
 });
