@@ -109,6 +109,9 @@ async function findServerChange(
   const [pod] = servers;
   if (pod !== undefined && !servers.some(({ hasClaim }) => hasClaim))
     return `the server of ${component} is now the pod ${pod.name}, which mounts ${pod.otherClaims.join(' and ') || 'no claim'} instead of ${claim?.claim}`;
+  // Through a forwarded port, the server's address is that of no pod.
+  if (rows !== undefined && pods.length > 0 && !pods.some(({ hasClaim }) => hasClaim))
+    return `the server of ${component} answers, but no pod mounts ${claim?.claim}`;
 
   const [backedUp, present] = [manifest.facts[`${component}.server`], version].map((each) =>
     typeof each === 'string' ? parseMajorVersion(each) : undefined,
