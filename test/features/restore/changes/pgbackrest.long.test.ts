@@ -4,7 +4,5 @@ import { BACKREST_CHANGES, BackrestSite } from '#test/support/restore/changes/pg
 import { testChanges } from '#test/support/restore/changes/sweep.ts';
 
 describeWithPrograms(['pgbackrest'], 'for pgBackRest', () =>
-  describeWithPostgres('with PostgreSQL', () =>
-    testChanges(() => BackrestSite.create(), BACKREST_CHANGES, { isConcurrent: true }),
-  ),
+  describeWithPostgres('with PostgreSQL', () => testChanges(() => BackrestSite.create(), BACKREST_CHANGES)),
 );

@@ -159,20 +159,16 @@ async function play<S extends Site>(create: () => Promise<S>, change: Change<S>)
 interface SweepOptions {
   /** The changes to play. Default: all. */
   readonly names?: readonly string[];
-  /** The sites share nothing that a play changes, so their waits may overlap. */
-  readonly isConcurrent?: boolean;
 }
 
-/** Defines a test for each change. */
+/** Defines a test for each change. They run in turn: once one concurrent test has ended, Jest refuses the others' imports. */
 export function testChanges<S extends Site>(
   create: () => Promise<S>,
   changes: Changes<S>,
-  { names = Object.keys(changes), isConcurrent = false }: SweepOptions = {},
+  { names = Object.keys(changes) }: SweepOptions = {},
 ): void {
-  const define = isConcurrent ? test.concurrent : test;
-
   for (const name of names) {
-    define(`the dry run tells the truth if ${name}`, async () => {
+    test(`the dry run tells the truth if ${name}`, async () => {
       const change = changes[name];
       if (change === undefined) throw new Error(`no change is called "${name}"`);
       expect(await play(create, change)).toBeUndefined();
