@@ -69,7 +69,7 @@ export const LIGHTNING_CHANGES: Changes<LightningSite> = {
   'the node has moved to another folder': { make: (site) => (site.machine = 'new') },
   'the node was renamed': {
     make: (site) => (site.name = 'store'),
-    remedy: { cause: /Only if store was called shop/, follow: (site) => (site.name = 'shop') },
+    remedy: { cause: /Only if store was renamed/, follow: (site) => (site.name = 'shop') },
   },
   'the node was set up again empty': {
     async make({ operator, network, machine }) {

@@ -14,7 +14,7 @@ import { listVaultSubfolderNames } from '#vault/logs/manifests.ts';
 import { findNewestManifest } from '#vault/sets/newest.ts';
 import { UnknownNode } from '../../shared/config.ts';
 import { type Context, findConfiguredContext, type VaultContext } from '../../shared/context.ts';
-import { createStandingReader, isInConfig, listScheduledLogs } from '../../shared/inventory/retired-nodes.ts';
+import { isInConfig, listScheduledLogs } from '../../shared/inventory/retired-nodes.ts';
 import { loadHooks } from '../../shared/ledger-table.ts';
 import { UsageError } from '../../shared/usage-error.ts';
 import type { RunnablePlan } from '../contracts/recovery.ts';
@@ -245,16 +245,15 @@ async function assertNoUnprovenName(
   if (getFormerName(names, node.name) !== node.name || (await findNewestManifest(vault, node.name)) !== undefined)
     return;
 
-  const readStanding = createStandingReader(ctx, vault);
-  for (const { node: former, protocol } of formers) {
-    if (protocol !== node.protocol || names.has(former) || isInConfig(ctx.config, former)) continue;
-    if ((await readStanding({ name: former, kind: 'sets' })) !== 'retired') continue;
+  const mayBeFormer = ({ node: name, protocol }: Backup) =>
+    protocol === node.protocol && !names.has(name) && !isInConfig(ctx.config, name);
+  if (!formers.some(mayBeFormer)) return;
 
-    throw new UsageError(
-      `${node.name} has no backup, and nothing shows whether it is the node that was backed up as ${former}`,
-      `Only if ${node.name} was called ${former}, give it that name in the config until it is recovered. \`ledgerhold list\` lists all backups.`,
-    );
-  }
+  // No name is suggested, because it may be that of another machine's live node.
+  throw new UsageError(
+    `${node.name} has no backup, and nothing shows whether it was backed up under another name`,
+    `Only if ${node.name} was renamed, give it its former name in the config until it is recovered. \`ledgerhold list\` lists all backups.`,
+  );
 }
 
 function withFormerNames<Ctx extends VaultContext>(ctx: Ctx, currentNames: CurrentNames): Ctx {
