@@ -55,6 +55,7 @@ async function answerQuestion(request: InputOf<typeof probe>, ports: ProbePorts)
     clients: reader.listClients,
     changedRows: reader.countChangedRows,
     databases: reader.listServerDatabases,
+    protections: reader.listUnprotectStatements,
   };
   return questions[request.question]();
 }

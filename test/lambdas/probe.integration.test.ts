@@ -108,6 +108,7 @@ describeWithPostgres('the database probe', () => {
       'readIngestion',
       'readCommitments',
       'listServerDatabases',
+      'listUnprotectStatements',
     ] as const)
       expect(await probed[method]()).toEqual(await direct[method]());
     expect(await probed.readWaitProgress('later-timestamp')).toHaveProperty('common_sequenced_events');

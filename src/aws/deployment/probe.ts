@@ -77,6 +77,7 @@ export function openProbe(
       countChangedRows: () => ask({ component, identifier, question: 'changedRows' }, ANSWERS.changedRows),
       listClients: () => ask({ component, identifier, question: 'clients' }, ANSWERS.clients),
       listServerDatabases: () => ask({ component, identifier, question: 'databases' }, ANSWERS.databases),
+      listUnprotectStatements: () => ask({ component, identifier, question: 'protections' }, ANSWERS.protections),
     }),
   };
 }

@@ -92,6 +92,7 @@ export const ANSWERS = {
   ),
   changedRows: z.number(),
   databases: z.array(ServerDatabase),
+  protections: names,
 };
 
 export type DatabaseUsers = z.infer<typeof ANSWERS.users>;
@@ -122,6 +123,8 @@ export interface DatabaseReader {
   readonly listClients: () => Promise<z.infer<typeof ANSWERS.clients>>;
   /** All but the templates and the provider's, each read in its own transaction. */
   readonly listServerDatabases: () => Promise<ServerDatabase[]>;
+  /** The statements that a person would run to let the owners of the tables write. Empty if they can. */
+  readonly listUnprotectStatements: () => Promise<string[]>;
 }
 
 /** The Lambda in a node's VPC. Its calls also reject with `ProbeUnavailable` and `ProbeRefused`. */

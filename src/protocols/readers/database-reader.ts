@@ -4,6 +4,7 @@ import { repeatIfDropped } from '#io/postgres/absence.ts';
 import { type PostgresSource, parseConnection } from '#io/postgres/connection.ts';
 import { DatabaseUnavailable } from '#io/postgres/errors.ts';
 import { withDatabaseServer } from '#io/postgres/servers/database-server.ts';
+import { listUnprotectStatements } from '#io/postgres/servers/write-protection.ts';
 import { openSession } from '#io/postgres/sessions/session.ts';
 import { openSnapshotWithoutNotes } from '#io/postgres/sessions/snapshot.ts';
 import { queryCommitments } from '../canton/commitments.ts';
@@ -44,6 +45,7 @@ export function createDirectReader(
       throw new DatabaseUnavailable(`the statistics of ${database} cannot be read`, 'Check that it accepts logins.');
     },
     listServerDatabases: () => repeatIfDropped(() => listServerDatabases(source, { environment })),
+    listUnprotectStatements: () => repeatIfDropped(() => listUnprotectStatements(source, { environment })),
     listClients: () =>
       repeatIfDropped(() =>
         withDatabaseServer(source, { environment }, (server) => server.listClients(parseConnection(source).database)),

@@ -55,6 +55,8 @@ export class RdsParticipant {
   isProbeOld = false;
   /** The databases of others, on the first instance and on its copies. */
   neighbors: string[] = [];
+  /** The SQL that would lift the write protection of the first database and its copies. */
+  protections: string[] = [];
   /** Another program that may write is connected to the first database. */
   hasOldWriter = false;
   /** The probe has shown an event that the node processed on a restored database. */
@@ -150,6 +152,7 @@ export class RdsParticipant {
         ...(commits === this.old && this.hasOldWriter ? [{ ...client, text: 'stray' }] : []),
       ]),
       readNotes: answer(() => ({})),
+      listUnprotectStatements: answer(() => this.protections),
       listServerDatabases: answer(() => {
         if (this.isProbeOld) throw new ProbeUnavailable('its input is invalid', 'Read its log.');
         const own = { name: 'participant', isOwn: true, isDefault: false, isEmpty: false };

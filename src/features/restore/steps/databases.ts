@@ -35,7 +35,7 @@ import { buildStopStep, listClientConditions, listProbeConditions, requireAlive,
 import { inspectSecrets } from './secrets.ts';
 import { buildStartupSteps } from './start.ts';
 import { describeEffort, summarizeRecovery } from './summary.ts';
-import { addUnprotection } from './writable.ts';
+import { addUnprotection, inspectProtections } from './writable.ts';
 
 /** The recovery of a node with databases, or of several that must fit together. */
 export async function buildDatabaseRecovery(source: StepSource, plan: DatabasePlan): Promise<Recovery> {
@@ -85,6 +85,7 @@ export async function buildDatabaseRecovery(source: StepSource, plan: DatabasePl
       ...kinds.flatMap((each) => each.inspect ?? []),
       ...neighbors.inspections,
       (run) => inspectSecrets(run, nodes),
+      (run) => inspectProtections(run, recovering),
     ],
     steps,
     after: [

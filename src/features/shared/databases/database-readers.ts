@@ -87,6 +87,7 @@ export function openRdsDatabase(ctx: ReaderContext, part: RdsComponent, selector
     countChangedRows: () => ask((reader) => reader.countChangedRows()),
     listClients: () => ask((reader) => reader.listClients()),
     listServerDatabases: () => ask((reader) => reader.listServerDatabases()),
+    listUnprotectStatements: () => ask((reader) => reader.listUnprotectStatements()),
   };
 }
 

@@ -4,7 +4,7 @@ import { formatIsoSeconds } from '#core/names.ts';
 import type { ServiceControl } from '#core/restore/deployments.ts';
 import { formatRecoveryOptions, type LoggedServer } from '#core/restore/server-steps.ts';
 import { DONE, type StepCheck } from '#core/restore/steps.ts';
-import type { PgBackRestNeeds } from '#core/sets/pgbackrest-needs.ts';
+import type { PgBackRestNeeds, Setting } from '#core/sets/pgbackrest-needs.ts';
 import { quoteShellArg as quote } from '#core/text/shell-quote.ts';
 import type { PostgresSource } from '#io/postgres/connection.ts';
 import {
@@ -20,8 +20,9 @@ import { LONG_TIMEOUT_SECONDS, PgBackRestFailed } from '#io/postgres/wal/reposit
 import { readRecoveryStatus } from '#io/postgres/wal/restored.ts';
 import { openServerShell, readServerFiles, ServerCommandFailed } from '#io/postgres/wal/server-shell.ts';
 import { listOldPlaces, listUnlinkedTablespaces, type OldPlace, setAside } from '#io/postgres/wal/set-aside.ts';
+import { listObstacles, RestoreObstructed } from '#io/postgres/wal/write-needs.ts';
 import { pause } from '#local/timers.ts';
-import type { Run, RunState, TestCopy } from '../../contracts/recovery.ts';
+import { PERMISSIONS_CHECK, type Run, type RunState, type TestCopy } from '../../contracts/recovery.ts';
 import { isWaived } from '../../shared/confirmations.ts';
 import { NoRoomToRestore, ROOM_CONDITION } from '../../shared/room.ts';
 import { addMissingStanza, getServerOptions, readStoredNeeds, type ServerPart } from './needs.ts';
@@ -125,8 +126,22 @@ export async function prepareServer(server: Server, run: RunState): Promise<stri
       stanza,
       kept.filter((file) => !present.has(file)),
     );
-  if (server.copy === undefined) await assertServerWillStart(starting, run);
+  if (server.copy === undefined)
+    await Promise.all([assertUnobstructed(server, run, settings, layout), assertServerWillStart(starting, run)]);
   return undefined;
+}
+
+async function assertUnobstructed(
+  server: Server,
+  run: RunState,
+  settings: readonly Setting[],
+  { data, links, tablespaces }: ServerLayout,
+): Promise<void> {
+  if (isWaived(run, PERMISSIONS_CHECK)) return;
+
+  const paths = [data, ...links, ...tablespaces, ...(server.control === undefined ? [getLogPath(server)] : [])];
+  const obstacles = await listObstacles(openShell(server, run), server.stanza, settings, paths);
+  if (obstacles.length > 0) throw new RestoreObstructed(server.stanza, obstacles, `--done ${PERMISSIONS_CHECK}`);
 }
 
 /** The old files stay on the disk. A restore that has begun has taken a part of its room already. */
@@ -228,7 +243,7 @@ async function keepOldFiles(server: Server, run: Run, places: readonly OldPlace[
 const formatPgBackRest = ({ stanza, data }: Server): string =>
   `pgbackrest --stanza=${stanza} --pg1-path=${quote(data)}`;
 
-const getLogFile = ({ data }: Server): string => quote(`${resolve(data)}.log`);
+const getLogPath = ({ data }: Server): string => `${resolve(data)}.log`;
 
 /** A restore test's server gets the limits of its log from the start. */
 const tryRaiseLimits = async (server: Server, run: Run): Promise<boolean> =>
@@ -260,7 +275,7 @@ async function launchServer(server: Server, run: Run): Promise<void> {
   if (namesArchiving && (await readFolderState(server, run)).isArchivingOff) all.push('--archive_mode=off');
   if (server.copy !== undefined) return server.copy.start(['-D', home ?? server.data, ...all]);
   const options = quote([...all, ...(await listLimitArgs(starting))].map(quote).join(' '));
-  const log = getLogFile(server);
+  const log = quote(getLogPath(server));
   const start = `${pgCtl} start -D ${quote(home ?? server.data)} -o ${options} -l ${log} -t ${LONG_TIMEOUT_SECONDS}`;
   // The lines that give the cause, or else the end of the log.
   const explain = `tail -n 10 ${log} | grep -E 'FATAL|PANIC|DETAIL|HINT|invalid|error|unrecognized' || tail -n 10 ${log}`;
@@ -269,7 +284,7 @@ async function launchServer(server: Server, run: Run): Promise<void> {
 
 /** Why the restored server has ended. Undefined unless we have started it, and its log says so. */
 export async function explainServerEnd(server: Server, run: RunState): Promise<string | undefined> {
-  const log = getLogFile(server);
+  const log = quote(getLogPath(server));
   const isOfEarlierRestore = `[ ${quote(`${server.data}/recovery.signal`)} -nt ${log} ]`;
   return explainLoggedEnd(
     await openShell(server, run)(`${isOfEarlierRestore} || tail -n 200 ${log} 2>/dev/null || true`),
