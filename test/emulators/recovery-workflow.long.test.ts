@@ -1,6 +1,11 @@
 import { readdir, readFile } from 'node:fs/promises';
 import { DescribeDBInstancesCommand, RDSClient } from '@aws-sdk/client-rds';
-import { GetExecutionHistoryCommand, SFNClient } from '@aws-sdk/client-sfn';
+import {
+  DescribeExecutionCommand,
+  GetExecutionHistoryCommand,
+  SFNClient,
+  StartExecutionCommand,
+} from '@aws-sdk/client-sfn';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import { createDeploymentExecutionsClient } from '#aws/deployment/executions.ts';
 import { getRecoveryMachineName } from '#core/aws/deployed-names.ts';
@@ -63,6 +68,25 @@ describeWithEmulator('ministack', 'the recovery workflow, with IAM enforced', (p
       afterAll(async () => {
         await example?.node.stop().catch(() => {});
         await ministack?.stop();
+      });
+
+      test('the weekly dry run passes with the workflow’s own role, and creates nothing', async () => {
+        expect(await example.runOnCall('backup')).toMatchObject({ ok: true });
+        const names = await listInstances();
+        const client = new SFNClient(ministack.connection);
+        const stateMachineArn = await example.findResource('StepFunctions::StateMachine', /Weekly/);
+
+        const { executionArn } = await client.send(new StartExecutionCommand({ stateMachineArn, input: '{}' }));
+        const findEnd = async () => {
+          const { status } = await client.send(new DescribeExecutionCommand({ executionArn }));
+          return status === 'RUNNING' ? undefined : status;
+        };
+
+        expect(await pollUntilDefined(findEnd, 'the end of the weekly dry run', 500)).toBe('SUCCEEDED');
+        const { recovery } = await example.runOnCall('status');
+        expect(recovery).toMatchObject([{ dryRun: { state: 'good', notChecked: [] } }]);
+        expect(await listInstances()).toEqual(names);
+        assertNothingDenied(ministack);
       });
 
       test('a node recovers its data through StartExecution alone, although an invocation is killed', async () => {

@@ -280,7 +280,7 @@ describe('a restore to points in time', () => {
 
   test('a log that has repeated the drop of a table is refused, with the advice to choose an earlier time', async () => {
     heights['app'] = Number.NaN;
-    const refusal = { name: 'SetNotProven', remedy: expect.stringMatching(/a dropped table.* with --at\.$/) };
+    const refusal = { name: 'SetNotProven', remedy: expect.stringMatching(/a dropped table.*--abandon.* give --at /) };
     await expect(restoreSnapshots(plan, options)).rejects.toMatchObject(refusal);
   });
 

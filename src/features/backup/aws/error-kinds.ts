@@ -48,10 +48,10 @@ export const ERROR_NAMES_BY_KIND = {
     NotReadyToRestore NotTheOwner NothingToRecover ObjectRefused OldNodeActive OldServerActive OtherChain
     OtherParticipant OtherShipper PartialRestore PartialUndo ParticipantIdTaken PlanOutdated PoolerInBetween
     PredecessorNotEnded PrivateStateMissing ProbeRefused PromotionOvertaken QuotaReached RecoveryConflict
-    RecoveryRunning RehearsalOnly RenameBlocked RepairNeeded ReplicaSetBack RestoreConflict RestoreRunning
-    RestoreUnfinished SecretExists ServerNotVerified ServerVersionMissing SetBlockMissing SetBlocksReplaced
-    SetShrunk SignInRefused SourceReplaced StaleFence StandbyActive StandbyFrozen StandbyOutOfStep StartNeedsMissing
-    StateTooLarge StepsDoNotFit StoppedTooOften SurvivorAhead SurvivorForked TargetInUse TimelinesDiverged
-    TooManyActs VaultBehind VaultReadOnly VaultUnfit VolumeDetached VolumeNotBack VolumeNotWhole VolumeShared
-    WriteRefused WrongVolume`,
+    RecoveryRunning RehearsalOnly RenameBlocked RepairNeeded ReplicaSetBack RestoreConflict RestoreObstructed
+    RestoreRunning RestoreUnfinished SecretExists ServerNotVerified ServerVersionMissing SetBlockMissing
+    SetBlocksReplaced SetShrunk SignInRefused SourceReplaced StaleFence StandbyActive StandbyFrozen StandbyOutOfStep
+    StartNeedsMissing StateTooLarge StepsDoNotFit StoppedTooOften SurvivorAhead SurvivorForked TargetInUse
+    TimelinesDiverged TooManyActs VaultBehind VaultReadOnly VaultUnfit VolumeDetached VolumeNotBack VolumeNotWhole
+    VolumeShared WriteRefused WrongVolume`,
 };

@@ -1,3 +1,4 @@
+import { tryRead } from '#core/errors.ts';
 import { addTransitiveReaders } from '#core/restore/network-plan.ts';
 import type { Candidate, Verdict } from '#core/restore/objections.ts';
 import type { RestorePlan } from '#core/restore/plan.ts';
@@ -8,7 +9,7 @@ import type { Context } from '../../shared/context.ts';
 import { openDatabase } from '../../shared/databases/database-readers.ts';
 import type { PreparedNode } from '../../shared/nodes.ts';
 import type { Planning } from '../contracts/kind.ts';
-import { readOrWarn } from '../shared/unread.ts';
+import { isUnread, readOrWarn } from '../shared/unread.ts';
 import {
   type ConfiguredPart,
   listConfiguredDatabasesWithInvariants,
@@ -66,7 +67,11 @@ async function askDatabase(
 ): Promise<'alive' | 'lost' | 'unasked'> {
   const source = node.databases.get(part.component);
   if (source === undefined && part.config.components[part.component]?.positions === undefined) return 'unasked';
-  const read = () => readCurrentPosition(part, node, openDatabase(ctx, node, part.component).readPositions);
-  const reading = await readOrWarn(ctx, `the position of ${part.id}`, read);
-  return reading?.status === 'known' ? 'alive' : 'lost';
+  const read = async () => {
+    const { readPositions } = openDatabase(ctx, node, part.component);
+    const { value, failure } = await tryRead(() => readCurrentPosition(part, node, readPositions));
+    if (isUnread(failure)) throw failure;
+    return value?.status === 'known' ? 'alive' : 'lost';
+  };
+  return (await readOrWarn(ctx, `the position of ${part.id}`, read)) ?? 'unasked';
 }

@@ -144,8 +144,9 @@ export function assertNoLoggedLoss(run: RunState, losses: readonly LoggedLoss[],
   throw new ConditionFailed({ title: `the log has the data of ${part.id}`, remedy }, text);
 }
 
-export function adviseEarlierTime({ notes }: RunState, seen: SeenDatabase | undefined, moment: Moment): string {
-  const { lost }: RestorePlanRequest = Object(tryParseJson(notes.get(REQUESTED_CHOICE) ?? '{}'));
+/** Without a run, the command names only this database's node. */
+export function adviseEarlierTime(run: RunState | undefined, seen: SeenDatabase | undefined, moment: Moment): string {
+  const { lost }: RestorePlanRequest = Object(tryParseJson(run?.notes.get(REQUESTED_CHOICE) ?? '{}'));
   const advice = seen === undefined ? UNSEEN_ADVICE : adviseTime(seen, lost);
   return moment === 'before-stop'
     ? advice

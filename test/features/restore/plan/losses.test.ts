@@ -2,7 +2,8 @@ import { expect, test } from '@jest/globals';
 import type { RestorePlan } from '#core/restore/plan.ts';
 import type { Planning } from '#features/restore/contracts/kind.ts';
 import type { ConfiguredPart } from '#features/restore/survey/parts.ts';
-import { DatabaseUnavailable } from '#io/postgres/errors.ts';
+import { DatabaseUnavailable, WrongPassword } from '#io/postgres/errors.ts';
+import { WrongDatabase } from '#protocols/readers/position-reader.ts';
 import { replaceExports } from '#test/support/restore/replace-exports.ts';
 
 const ROLES = ['app', 'participant', 'mediator', 'sequencer'];
@@ -13,6 +14,8 @@ await replaceExports('features/restore/survey/parts', {
   ) => {
     const state = node.databases.get(component)?.state ?? config.components[component]?.positions?.url;
     if (state === 'away' || state === 'deleted') throw new DatabaseUnavailable('connect ECONNREFUSED', 'Start it.');
+    if (state === 'locked') throw new WrongPassword('password authentication failed', 'Correct it.');
+    if (state === 'foreign') throw new WrongDatabase('it has no tables', 'Restore it.');
     return { status: state === 'empty' ? 'unknown' : 'known' };
   },
 });
@@ -31,7 +34,7 @@ function describe(states: Record<string, string>, { volumes = {}, rds, usesLogs 
   const components = Object.fromEntries(ROLES.map((role) => [role, toConfig(role)]));
   const planning = {
     ctx: { formatCommand: (words: string[]) => words.join(' ') },
-    configured: { config: { nodes: [{ name: 'net', protocol: 'canton', components }] } },
+    configured: { config: { nodes: [{ name: 'net', protocol: 'canton', components }] }, report: () => {} },
     node: { databases: new Map(rds ? [] : ROLES.map((role) => [role, { state: states[role] }])) },
     usesLogs,
   };
@@ -41,7 +44,7 @@ function describe(states: Record<string, string>, { volumes = {}, rds, usesLogs 
   return describeSurvivors(planning as unknown as Planning, plan as unknown as RestorePlan);
 }
 
-test.each(['away', 'empty'])(
+test.each(['away', 'empty', 'foreign'])(
   'if only the participant’s database is %s, the plan offers to keep its sources',
   async (state) => {
     expect(await describe({ participant: state })).toEqual([
@@ -68,6 +71,10 @@ test('nothing is offered if no database is lost, or if all must go back', async 
   expect(await describe({ sequencer: 'away' })).toEqual([]);
   const volumes = Object.fromEntries(ROLES.map((role) => [role, 'main']));
   expect(await describe({ participant: 'away' }, { volumes })).toEqual([]);
+});
+
+test('a database that refuses the login is not called lost', async () => {
+  expect(await describe({ participant: 'locked' })).toEqual([]);
 });
 
 test('nothing is offered for databases in RDS that cannot be asked, or that come back by their logs', async () => {

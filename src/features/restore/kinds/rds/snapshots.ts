@@ -21,7 +21,10 @@ import {
 import type { Facts } from '#core/sets/facts.ts';
 import type { Reading } from '#core/sets/positions.ts';
 import { COPYING } from '#core/snapshots/rds.ts';
+import type { Vault } from '#core/vault.ts';
 import { getStepMemory, getWaitStart, type Invocation } from '#features/shared/system/invocation.ts';
+import { mapConcurrent } from '#io/async/map-concurrent.ts';
+import { findLastSeen } from '#vault/sets/last-seen.ts';
 import type { VerifySetOptions } from '#vault/verify/verified-set.ts';
 import {
   CopyFailed,
@@ -34,6 +37,7 @@ import {
 import type { CopyPreview, RestoredCopy } from '../../shared/outcomes.ts';
 import { type RestorableSet, verifyCurrentSet } from '../../shared/planned-set.ts';
 import { assertRestoredPositions, parseReadingOrThrow, type RestoredReading } from '../../shared/reading.ts';
+import { adviseEarlierTime } from '../../survey/fallen-log.ts';
 import type { ApplyOptions } from '../dump/load/restore.ts';
 
 export interface SnapshotRestoreOptions
@@ -287,22 +291,28 @@ async function checkRestoredPositions(
   plan: RestorePlan,
   copies: readonly RestoredCopy[],
   { protocol, proof }: RestorableSet,
-  { queryPositions }: SnapshotRestoreOptions,
+  { queryPositions, vault }: SnapshotRestoreOptions,
 ): Promise<Pick<SnapshotsRestored, 'positionsUnknown' | 'readings'>> {
   const restored: RestoredReading[] = [];
   const positionsUnknown: string[] = [];
-  const lostInLog: string[] = [];
+  const lostInLog: LostInLog[] = [];
   const readings = new Map<string, Reading>();
   for (const { component, role, target } of plan.components) {
     // A point-in-time restore has no positions recorded at capture to compare the restored database with.
-    const isPoint = target.kind === 'rds' && target.log !== undefined;
-    const attested = isPoint ? undefined : proof.receipts.get(component)?.end?.value.reading;
+    const to = target.kind === 'rds' ? target.log?.to : undefined;
+    const attested = to !== undefined ? undefined : proof.receipts.get(component)?.end?.value.reading;
     const copy = copies.find((each) => each.component === component);
     const facts = copy && (await queryPositions(component));
     if (copy !== undefined && facts === undefined) positionsUnknown.push(component);
+
+    const found = facts && protocol.positions.read(role, facts);
+    if (to !== undefined && found !== undefined && found.status !== 'known') {
+      lostInLog.push({ component, to, reason: found.reason });
+      if (found.status === 'refused') throw await createLostInLogError(plan, vault, lostInLog);
+    }
+
     const reading = facts === undefined ? attested : parseReadingOrThrow(component, role, facts, protocol);
     if (facts !== undefined && reading !== undefined) readings.set(component, reading);
-    if (isPoint && reading?.status === 'unknown') lostInLog.push(`${component} after its log: ${reading.reason}`);
     restored.push({ component, role, attested, reading });
   }
 
@@ -310,12 +320,22 @@ async function checkRestoredPositions(
   try {
     assertRestoredPositions(plan.set, restored, protocol, positionsUnknown.length > 0);
   } catch (error) {
-    if (error instanceof SetNotProven && lostInLog.length > 0)
-      throw new SetNotProven(plan.set, lostInLog, CHOOSE_EARLIER_TIME, false);
+    if (error instanceof SetNotProven && lostInLog.length > 0) throw await createLostInLogError(plan, vault, lostInLog);
     throw error;
   }
   return { positionsUnknown, readings };
 }
 
-const CHOOSE_EARLIER_TIME =
-  'The log may have repeated a mistake, such as a dropped table. The node’s databases have not changed. Give up this recovery with --abandon, and choose a time before the mistake with --at';
+type LostInLog = Record<'component' | 'to' | 'reason', string>;
+
+async function createLostInLogError({ node, set }: RestorePlan, vault: Vault, lost: readonly LostInLog[]) {
+  const seen = await mapConcurrent(lost, ({ component, to }) =>
+    findLastSeen(vault, { node, component }, Date.parse(to)),
+  );
+  const [earliest] = seen.flatMap((each) => each ?? []).toSorted((a, b) => a.at - b.at);
+  const advice = adviseEarlierTime(undefined, earliest, 'after-replay').replace(/\.$/, '');
+
+  const findings = lost.map(({ component, reason }) => `${component} after its log: ${reason}`);
+  const cause = 'The log may have repeated a mistake, such as a dropped table. The node’s databases have not changed.';
+  return new SetNotProven(set, findings, `${cause} ${advice}`, false);
+}
