@@ -83,8 +83,8 @@ describeWithEmulator('ministack', 'the recovery workflow, with IAM enforced', (p
         };
 
         expect(await pollUntilDefined(findEnd, 'the end of the weekly dry run', 500)).toBe('SUCCEEDED');
-        const { recovery } = await example.runOnCall('status');
-        expect(recovery).toMatchObject([{ dryRun: { state: 'good', notChecked: [] } }]);
+        const { assessment } = await example.runOnCall('status');
+        expect(assessment.recovery).toMatchObject([{ dryRun: { state: 'good', notChecked: [] } }]);
         expect(await listInstances()).toEqual(names);
         assertNothingDenied(ministack);
       });

@@ -165,4 +165,15 @@ describeWithChromium('the console of a consortium', (getBrowser) => {
     for (const secret of [password, consortium.validator.secret]) expect(view.answers.join()).not.toContain(secret);
     expect(view.faults).toEqual([]);
   });
+
+  test('the overview shows the date of the weekly dry run', async () => {
+    await using own = await startConsortium({ blocks: 1, blocksPerFile: 10 });
+    // Its exit code is that of the checks.
+    for (const hoursAgo of [8 * 24, 0]) await own.run(['serve', '--once'], hoursAgo).catch(() => {});
+    await using program = await startConsoleProgram([], own);
+    await using view = await openConsolePage(getBrowser(), program);
+
+    const row = view.panel('Nodes').getByRole('row', { name: /^validator-1/ });
+    await expect(row.getByText(/^Weekly dry run/).innerText()).resolves.toMatch(/passed on \d{4}-\d\d-\d\d/);
+  });
 });

@@ -1,9 +1,7 @@
 import { listChainCompanionNodes } from '#config/chain/payloads.ts';
-import { isSetNode } from '#config/order.ts';
-import type { Config } from '#config/schema.ts';
-import { findSecretReferences, readSecret, SecretMissing } from '#config/secrets.ts';
+import { readSecret, SecretMissing } from '#config/secrets.ts';
+import { listSecretsToRead } from '#config/sets/needed-secrets.ts';
 import { pause } from '#local/timers.ts';
-import { getSetLedger } from '#protocols/registry.ts';
 import { type RestartReport, restartStoppedNodesOrWarn } from '../backup/halted-nodes.ts';
 import { type AssessOptions, createAssessor } from '../checks/assess.ts';
 import { createCachedAssessor } from '../checks/cached-assessor.ts';
@@ -119,12 +117,6 @@ function createServeAssessor(
     }));
     return { ...assessment, findings };
   };
-}
-
-/** Leaves out the secrets that a ledger reads from the node's own folder instead. */
-export function listSecretsToRead(config: Config) {
-  const restored = config.nodes.filter(isSetNode).map((node) => getSetLedger(node.protocol).getRestoredSecret?.(node));
-  return [...findSecretReferences(config)].filter(({ secret }) => !restored.includes(secret));
 }
 
 /** Warns of missing secrets at the start, not at the first alarm or run that needs them. */

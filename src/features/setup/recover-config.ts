@@ -4,16 +4,14 @@ import { Readable } from 'node:stream';
 import { text as readText } from 'node:stream/consumers';
 import { parse } from 'yaml';
 import { listRegionalValues, moveToSecondAccount } from '#config/aws/second-account.ts';
-import { isSetNode } from '#config/order.ts';
 import { findPlaceholders } from '#config/placeholders.ts';
 import type { VaultLocation } from '#config/schema.ts';
-import { findSecretReferences } from '#config/secrets.ts';
+import { listSecretsToRead } from '#config/sets/needed-secrets.ts';
 import { formatConfig } from '#config/yaml/format.ts';
 import { defineError, LedgerholdError, readOrElse } from '#core/errors.ts';
 import { isSameVault, type Vault } from '#core/vault.ts';
 import { mapConcurrent } from '#io/async/map-concurrent.ts';
 import { memoize } from '#io/async/memoize.ts';
-import { getSetLedger } from '#protocols/registry.ts';
 import { getBucketSettings, withBucketSettings } from '#stores/kinds.ts';
 import { listNestedVaultPrefixes } from '#vault/files/uncited.ts';
 import { findVaultNetwork } from '#vault/logs/format.ts';
@@ -386,8 +384,7 @@ async function decryptConfig(
 
 /** The variables and files that the config names, and that this machine lacks. */
 function listMissingInputs(config: Draft, env: BaseContext['childEnv'], path: (file: string) => string): string[] {
-  const restored = config.nodes.filter(isSetNode).map((node) => getSetLedger(node.protocol).getRestoredSecret?.(node));
-  const secrets = [...findSecretReferences(config)].flatMap(({ secret }) => (restored.includes(secret) ? [] : secret));
+  const secrets = listSecretsToRead(config).map(({ secret }) => secret);
   const named = [...JSON.stringify(config).matchAll(/"(?:genesis|sslRootCert|sslCert|sslKey)":("[^"]+")/g)];
   const files = [...secrets.flatMap(({ file }) => file ?? []), ...named.map(([, file = '']) => JSON.parse(file))];
   const variables = secrets.flatMap((each) => (each.env === undefined || env[each.env] ? [] : `$${each.env}`));

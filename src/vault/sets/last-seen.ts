@@ -94,7 +94,11 @@ function hasLog(backup: Manifest, component: string): boolean {
 }
 
 /** The command that restores a database to the time at which it was seen. `lost`: what else the recovery must restore. */
-export function adviseTime({ backup, at }: SeenDatabase, lost: readonly string[] = []): string {
+export function adviseTime(seen: SeenDatabase | undefined, lost: readonly string[] = []): string {
+  if (seen === undefined)
+    return 'No backup has read the database, so give --at with a time before the loss, or --set with a backup from before it.';
+
+  const { backup, at } = seen;
   const { node, seq } = backup;
   const others = lost.filter((id) => id.split('/')[0] !== node);
   // Only a network's plan can take some databases from their logs, and others from backups.
@@ -107,6 +111,10 @@ export function adviseTime({ backup, at }: SeenDatabase, lost: readonly string[]
     `If the log does not reach that time, restore with only \`--set ${formatSetId(node, seq)}\`.`,
   ].join(' ');
 }
+
+/** The same for a recovery that has already replayed the log. */
+export const adviseTimeAfterReplay = (seen: SeenDatabase | undefined, lost?: readonly string[]): string =>
+  `Give up this recovery with \`ledgerhold restore run --abandon\`. ${adviseTime(seen, lost)}`;
 
 /** The same for components that have lost data since a backup. Undefined if no log can restore them. */
 export async function adviseTimeIfLogged(

@@ -9,10 +9,11 @@ import { toDatabasePlan } from '../shared/plan-file.ts';
 import { buildDatabaseRecovery } from '../steps/databases.ts';
 import { withDependentUnits } from '../steps/dependents.ts';
 import { buildFailoverRecovery } from '../steps/failover.ts';
+import { addBackupSecretsInspection } from '../steps/secrets.ts';
 
 /** The steps of a plan in `file`. `nodePlans`: those of a network's plan, in its order. */
 export const buildRecovery: typeof buildLedgerRecovery = async (source, ...rest) =>
-  withDependentUnits(source, await buildLedgerRecovery(source, ...rest));
+  withDependentUnits(source, addBackupSecretsInspection(await buildLedgerRecovery(source, ...rest)));
 
 async function buildLedgerRecovery(
   source: StepSource,

@@ -1,4 +1,4 @@
-import { tryRead } from '#core/errors.ts';
+import { LedgerholdError } from '#core/errors.ts';
 import { addTransitiveReaders } from '#core/restore/network-plan.ts';
 import type { Candidate, Verdict } from '#core/restore/objections.ts';
 import type { RestorePlan } from '#core/restore/plan.ts';
@@ -67,11 +67,14 @@ async function askDatabase(
 ): Promise<'alive' | 'lost' | 'unasked'> {
   const source = node.databases.get(part.component);
   if (source === undefined && part.config.components[part.component]?.positions === undefined) return 'unasked';
-  const read = async () => {
-    const { readPositions } = openDatabase(ctx, node, part.component);
-    const { value, failure } = await tryRead(() => readCurrentPosition(part, node, readPositions));
-    if (isUnread(failure)) throw failure;
-    return value?.status === 'known' ? 'alive' : 'lost';
-  };
-  return (await readOrWarn(ctx, `the position of ${part.id}`, read)) ?? 'unasked';
+  const read = () => readCurrentPosition(part, node, openDatabase(ctx, node, part.component).readPositions);
+  const reading = await readOrWarn(ctx, `the position of ${part.id}`, () => read().catch(throwIfUnread));
+  if (reading === undefined) return 'unasked';
+  return reading.status === 'known' ? 'alive' : 'lost';
+}
+
+/** Any other failure is an answer: the database is gone, empty or another node's. */
+function throwIfUnread(error: unknown): { readonly status: 'lost' } {
+  if (!(error instanceof LedgerholdError) || isUnread(error)) throw error;
+  return { status: 'lost' };
 }

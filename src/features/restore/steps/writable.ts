@@ -101,9 +101,10 @@ async function askProbe(
   component: string,
   plan?: RestorePlan,
 ): Promise<string | undefined> {
-  if (config?.probe === undefined || config.components[component]?.positions === undefined) return undefined;
+  const part = config && toRdsComponent(config, component);
+  if (part?.config.probe === undefined || part.config.components[part.component]?.positions === undefined)
+    return undefined;
 
-  const part = toRdsComponent(config, component);
   const { listUnprotectStatements: read } = openRdsDatabase(ctx, part, { plan });
   const statements = await readOrWarn(ctx, `whether ${part.id} is read-only`, read);
   const isLiftedByRun = ctx.databaseAccess?.askedDirectly.has(part.id) === true;

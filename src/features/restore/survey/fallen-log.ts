@@ -8,7 +8,7 @@ import { formatPositionDrop, hasMigrated, listDropsAcrossGenerations } from '#co
 import { NoSuchDatabase } from '#io/postgres/errors.ts';
 import { getProtocol } from '#protocols/registry.ts';
 import type { ReadingResult } from '#protocols/shared/tables.ts';
-import { adviseTime, findLastSeen, type SeenDatabase } from '#vault/sets/last-seen.ts';
+import { adviseTime, adviseTimeAfterReplay, findLastSeen, type SeenDatabase } from '#vault/sets/last-seen.ts';
 import { findNewestManifest } from '#vault/sets/newest.ts';
 import { readPositions } from '#vault/sets/rollbacks.ts';
 import type { RunState } from '../contracts/recovery.ts';
@@ -144,14 +144,7 @@ export function assertNoLoggedLoss(run: RunState, losses: readonly LoggedLoss[],
   throw new ConditionFailed({ title: `the log has the data of ${part.id}`, remedy }, text);
 }
 
-/** Without a run, the command names only this database's node. */
-export function adviseEarlierTime(run: RunState | undefined, seen: SeenDatabase | undefined, moment: Moment): string {
-  const { lost }: RestorePlanRequest = Object(tryParseJson(run?.notes.get(REQUESTED_CHOICE) ?? '{}'));
-  const advice = seen === undefined ? UNSEEN_ADVICE : adviseTime(seen, lost);
-  return moment === 'before-stop'
-    ? advice
-    : `Give up this recovery with \`ledgerhold restore run --abandon\`. ${advice}`;
+export function adviseEarlierTime({ notes }: RunState, seen: SeenDatabase | undefined, moment: Moment): string {
+  const { lost }: RestorePlanRequest = Object(tryParseJson(notes.get(REQUESTED_CHOICE) ?? '{}'));
+  return moment === 'before-stop' ? adviseTime(seen, lost) : adviseTimeAfterReplay(seen, lost);
 }
-
-const UNSEEN_ADVICE =
-  'No backup has read the database, so give --at with a time before the loss, or --set with a backup from before it.';

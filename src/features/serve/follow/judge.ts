@@ -6,6 +6,7 @@ import { ConfigMissing } from '#config/missing.ts';
 import { isChainNode } from '#config/order.ts';
 import type { Config, VaultLocation } from '#config/schema.ts';
 import { readSecret } from '#config/secrets.ts';
+import { listSecretsToRead } from '#config/sets/needed-secrets.ts';
 import { isSameJson } from '#core/canonical.ts';
 import type { ConfigRefusal } from '#core/retention/config-change.ts';
 import { findWritingProcess } from '#io/system/open-writers.ts';
@@ -17,7 +18,6 @@ import { describeError } from '../../shared/errors/describe-error.ts';
 import { readConfigPublicKeys } from '../../shared/signing-keys.ts';
 import { UsageError } from '../../shared/usage-error.ts';
 import { hostsOnlyConsole } from '../console-only.ts';
-import { listSecretsToRead } from '../ports.ts';
 import { listServedNodes } from '../slots/served-nodes.ts';
 
 export function toRefusal(error: unknown): ConfigRefusal {

@@ -1,33 +1,41 @@
 import { expect, test } from '@jest/globals';
 import { createNotes } from '#core/restore/notes/notes.ts';
-import type { RunState } from '#features/restore/contracts/recovery.ts';
+import type { Recovery, RunState } from '#features/restore/contracts/recovery.ts';
 import type { RecoveredNode } from '#features/restore/deployment/node.ts';
 import { PasswordUnavailable } from '#io/postgres/errors.ts';
 import { replaceExports } from '#test/support/restore/replace-exports.ts';
 
 await replaceExports('local/keys/key-file-signer', { createKeyFileSigner: async () => ({}) });
-const { inspectSecrets } = await import('#features/restore/steps/secrets.ts');
+const { addBackupSecretsInspection, inspectSecrets } = await import('#features/restore/steps/secrets.ts');
 
-interface Site {
-  readonly env?: object;
-  readonly aws?: object;
-  readonly readLogin?: () => Promise<never>;
-  readonly done?: string[];
-}
-
-function inspect({ env = { CLIENT_SECRET: crypto.randomUUID() }, aws, readLogin, done }: Site) {
-  const config = { aws, vault: { folder: 'vault' }, signing: { keyFile: 'key.pem' } };
-  const run = { ctx: { config, secrets: { env }, path: String }, notes: createNotes(), done };
+function inspect({ readLogin, done }: { readonly readLogin: () => Promise<never>; readonly done?: string[] }) {
   const node = {
-    config: {
-      identities: { auth: { clientSecret: { env: 'CLIENT_SECRET' } } },
-      components: { db: { dumpFrom: { url: { env: 'LOST_STANDBY' } } } },
-    },
     parts: [{ component: 'db' }],
     prepared: { databases: new Map([['db', { url: 'postgres://u@127.0.0.1:1/db', readLogin }]]) },
     sets: [],
   };
-  return inspectSecrets(run as unknown as RunState, [node as unknown as RecoveredNode]);
+  return inspectSecrets({ notes: createNotes(), done } as unknown as RunState, [node as unknown as RecoveredNode]);
+}
+
+const VALIDATOR = {
+  protocol: 'splice',
+  identities: { auth: { clientSecret: { env: 'SECRET' } } },
+  components: { db: { dumpFrom: { url: { env: 'LOST_STANDBY' } } } },
+};
+const MULTICHAIN = { protocol: 'multichain', walletPassphrase: { env: 'SECRET' }, auth: {} };
+
+async function inspectBackup(
+  node: object,
+  env: object,
+  { aws = undefined as object | undefined, step = 'backup-a' } = {},
+) {
+  const config = { aws, vault: { folder: 'vault' }, signing: { keyFile: 'key.pem' }, nodes: [{ name: 'a', ...node }] };
+  const run = { ctx: { config, secrets: { env }, path: String }, notes: createNotes() };
+  const { inspections = [] } = addBackupSecretsInspection({
+    nodes: ['a'],
+    steps: [{ id: step }],
+  } as unknown as Recovery);
+  return (await inspections[0]?.(run as unknown as RunState))?.summary ?? [];
 }
 
 test('a password that cannot be read ends the recovery with its own error, unless a person waives the check', async () => {
@@ -40,15 +48,20 @@ test('a password that cannot be read ends the recovery with its own error, unles
   expect(await inspect({ readLogin, done: ['permissions'] })).toMatchObject({ checks: [] });
 });
 
-test('a secret that only the closing backup needs is named, and refuses nothing', async () => {
-  expect(await inspect({})).toEqual({ summary: [], checks: [] });
+test.each([VALIDATOR, MULTICHAIN])(
+  'a secret that only the closing backup of $protocol needs is named',
+  async (node) => {
+    expect(await inspectBackup(node, { SECRET: crypto.randomUUID() })).toEqual([]);
+    expect(await inspectBackup(node, {})).toEqual([expect.stringContaining('SECRET is not set')]);
+  },
+);
 
-  expect(await inspect({ env: {} })).toMatchObject({
-    summary: [expect.stringContaining('CLIENT_SECRET is not set')],
-    checks: [{ state: 'unknown' }],
-  });
+test('the caller needs no secret of a backup that runs on AWS, or that the recovery does not take', async () => {
+  expect(await inspectBackup(VALIDATOR, {}, { aws: {} })).toEqual([]);
+  expect(await inspectBackup(VALIDATOR, {}, { step: 'start-a' })).toEqual([]);
 });
 
-test('the caller needs no secret of a backup that runs on AWS', async () => {
-  expect(await inspect({ env: {}, aws: {} })).toEqual({ summary: [], checks: [] });
+test('a password that comes back with the node’s folder is not missed', async () => {
+  const node = { protocol: 'multichain', folder: 'chain', auth: { password: { env: 'SECRET' } } };
+  expect(await inspectBackup(node, {})).toEqual([]);
 });

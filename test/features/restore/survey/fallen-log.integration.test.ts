@@ -203,6 +203,19 @@ describe('a run to the end of the log in RDS', () => {
     return { ...network, backUp, dryRun };
   }
 
+  test('is refused with that time if only the restored database shows the loss', async () => {
+    await using network = await startNetwork();
+    const time = await network.backUp(WHOLE, 1);
+    live = { participant: EMPTY };
+
+    const later = formatIsoSeconds(network.now().getTime() - HOUR / 2);
+    const confirmed = ['--fenced', '--done', 'stop-bank'];
+    const { json } = await network.cli('restore', 'run', '--at', later, '--json', '--timeout', '5s', ...confirmed);
+
+    const remedy = expect.stringContaining(`--abandon\`. Run \`ledgerhold restore run --node bank --at ${time}\``);
+    expect(json()).toMatchObject({ error: { name: 'SetNotProven', remedy } });
+  });
+
   test('is refused for each loss with the time at which the probe read the database, and that time passes', async () => {
     await using network = await startNetwork();
     const time = await network.backUp(WHOLE, 1);

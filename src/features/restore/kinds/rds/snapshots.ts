@@ -24,7 +24,8 @@ import { COPYING } from '#core/snapshots/rds.ts';
 import type { Vault } from '#core/vault.ts';
 import { getStepMemory, getWaitStart, type Invocation } from '#features/shared/system/invocation.ts';
 import { mapConcurrent } from '#io/async/map-concurrent.ts';
-import { findLastSeen } from '#vault/sets/last-seen.ts';
+import type { ReadingResult } from '#protocols/shared/tables.ts';
+import { adviseTimeAfterReplay, findLastSeen } from '#vault/sets/last-seen.ts';
 import type { VerifySetOptions } from '#vault/verify/verified-set.ts';
 import {
   CopyFailed,
@@ -37,7 +38,6 @@ import {
 import type { CopyPreview, RestoredCopy } from '../../shared/outcomes.ts';
 import { type RestorableSet, verifyCurrentSet } from '../../shared/planned-set.ts';
 import { assertRestoredPositions, parseReadingOrThrow, type RestoredReading } from '../../shared/reading.ts';
-import { adviseEarlierTime } from '../../survey/fallen-log.ts';
 import type { ApplyOptions } from '../dump/load/restore.ts';
 
 export interface SnapshotRestoreOptions
@@ -300,16 +300,14 @@ async function checkRestoredPositions(
   for (const { component, role, target } of plan.components) {
     // A point-in-time restore has no positions recorded at capture to compare the restored database with.
     const to = target.kind === 'rds' ? target.log?.to : undefined;
-    const attested = to !== undefined ? undefined : proof.receipts.get(component)?.end?.value.reading;
+    const attested = to === undefined ? proof.receipts.get(component)?.end?.value.reading : undefined;
     const copy = copies.find((each) => each.component === component);
     const facts = copy && (await queryPositions(component));
     if (copy !== undefined && facts === undefined) positionsUnknown.push(component);
 
-    const found = facts && protocol.positions.read(role, facts);
-    if (to !== undefined && found !== undefined && found.status !== 'known') {
-      lostInLog.push({ component, to, reason: found.reason });
-      if (found.status === 'refused') throw await createLostInLogError(plan, vault, lostInLog);
-    }
+    const lost = findLossInLog(component, to, facts && protocol.positions.read(role, facts));
+    if (lost?.status === 'refused') throw await createLostInLogError(plan, vault, [lost]);
+    if (lost !== undefined) lostInLog.push(lost);
 
     const reading = facts === undefined ? attested : parseReadingOrThrow(component, role, facts, protocol);
     if (facts !== undefined && reading !== undefined) readings.set(component, reading);
@@ -326,14 +324,18 @@ async function checkRestoredPositions(
   return { positionsUnknown, readings };
 }
 
-type LostInLog = Record<'component' | 'to' | 'reason', string>;
+type LostInLog = Record<'component' | 'to' | 'status' | 'reason', string>;
+
+/** `to`: the time to which the log was restored. Undefined for a snapshot. */
+const findLossInLog = (component: string, to: string | undefined, found: ReadingResult | undefined) =>
+  to === undefined || found === undefined || found.status === 'known' ? undefined : { ...found, component, to };
 
 async function createLostInLogError({ node, set }: RestorePlan, vault: Vault, lost: readonly LostInLog[]) {
   const seen = await mapConcurrent(lost, ({ component, to }) =>
     findLastSeen(vault, { node, component }, Date.parse(to)),
   );
   const [earliest] = seen.flatMap((each) => each ?? []).toSorted((a, b) => a.at - b.at);
-  const advice = adviseEarlierTime(undefined, earliest, 'after-replay').replace(/\.$/, '');
+  const advice = adviseTimeAfterReplay(earliest).replace(/\.$/, '');
 
   const findings = lost.map(({ component, reason }) => `${component} after its log: ${reason}`);
   const cause = 'The log may have repeated a mistake, such as a dropped table. The node’s databases have not changed.';
