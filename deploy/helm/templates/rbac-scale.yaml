@@ -5,7 +5,16 @@
 {{- range $node := include "ledgerhold.config" . | fromYaml | dig "nodes" list }}
 {{- with ($node.deployment).kubernetes }}
 {{- $rules := get $roles .namespace | default (list (dict "apiGroups" (list "") "resources" (list "pods") "verbs" (list "list"))) }}
-{{- range $resource, $names := dict "deployments" .deployments "statefulsets" .postgres }}
+{{- $deployments := list }}
+{{- $statefulSets := .postgres | default list }}
+{{- range .deployments }}
+{{- if hasPrefix "statefulset/" . }}
+{{- $statefulSets = append $statefulSets (trimPrefix "statefulset/" .) }}
+{{- else }}
+{{- $deployments = append $deployments . }}
+{{- end }}
+{{- end }}
+{{- range $resource, $names := dict "deployments" $deployments "statefulsets" $statefulSets }}
 {{- if $names }}
 {{- $rules = append $rules (dict "apiGroups" (list "apps") "resources" (list $resource) "resourceNames" $names "verbs" (list "get")) }}
 {{- $rules = append $rules (dict "apiGroups" (list "apps") "resources" (list (print $resource "/scale")) "resourceNames" $names "verbs" (list "get" "patch")) }}

@@ -2,7 +2,7 @@ import { quoteShellArg, quoteShellPath } from '../text/shell-quote.ts';
 import { type ComposeProject, formatCompose, isStartedDirectly } from './compose-call.ts';
 import type { Command } from './plan.ts';
 import { FIELD_MANAGER, getBlockKey } from './start-block.ts';
-import type { WorkloadScope } from './workloads.ts';
+import { formatWorkload, groupWorkloads, STATEFUL_SET_PREFIX, type WorkloadScope } from './workloads.ts';
 
 interface StartAndStop {
   readonly start: string;
@@ -163,17 +163,16 @@ export function toWorkloadScope(node: Deployments): WorkloadScope {
   return { namespace: node.namespace, deployments: [...nodes, ...apps] };
 }
 
-type WorkloadKind = 'deployment' | 'statefulset';
+const formatScale = (kubectl: string, names: readonly string[], replicas: number): string =>
+  `${kubectl} scale --replicas=${replicas} ${names.map((name) => quoteShellArg(formatWorkload(name))).join(' ')}`;
 
-const formatScale = (kubectl: string, kind: WorkloadKind, names: readonly string[], replicas: number): string =>
-  `${kubectl} scale --replicas=${replicas} ${names.map((name) => quoteShellArg(`${kind}/${name}`)).join(' ')}`;
-
-function buildPodWait(kubectl: string, kind: WorkloadKind, names: readonly string[]): Command {
+function buildPodWait(kubectl: string, workloads: readonly string[]): Command {
   // A ReplicaSet has the name of its Deployment, and a hash.
-  const owner =
-    kind === 'deployment' ? `ReplicaSet/(${names.join('|')})-[a-z0-9]+` : `StatefulSet/(${names.join('|')})`;
+  const owners = groupWorkloads(workloads).map(({ kind, names }) =>
+    kind === 'deployment' ? `^ReplicaSet/(${names.join('|')})-[a-z0-9]+ ` : `^StatefulSet/(${names.join('|')}) `,
+  );
   // If kubectl fails, that must not count as "no pods".
-  const gone = `pods=$(${kubectl} ${LIST_PODS}) && ! pods=$(printf '%s\\n' "$pods" | grep -E ${quoteShellArg(`^${owner} `)})`;
+  const gone = `pods=$(${kubectl} ${LIST_PODS}) && ! pods=$(printf '%s\\n' "$pods" | grep -E ${quoteShellArg(owners.join('|'))})`;
   const limit = `n=$((n+1)); [ $n -lt ${POD_WAIT_SECONDS} ] || { echo "not gone: $pods" >&2; exit 1; }`;
   return { run: `(n=0; until ${gone}; do ${limit}; sleep 1; done)`, why: 'wait until its pods are gone' };
 }
@@ -189,7 +188,7 @@ function controlWorkloads(
       [DEPLOYMENT_CALL]: { verb, names, workloads },
     });
     const { stop, start } = describe(names, what);
-    const wait = buildPodWait(formatKubectl(workloads), 'deployment', names);
+    const wait = buildPodWait(formatKubectl(workloads), names);
     return { stop: [withCall(stop, 'stop'), withCall(wait, 'await-stop')], start: [withCall(start, 'start')] };
   };
   return controlServices(toWorkloadScope(workloads).deployments, control, (name) => isClusterApp(workloads, name));
@@ -197,17 +196,18 @@ function controlWorkloads(
 
 function buildKubernetesControl(node: KubernetesWorkloads): NodeControl {
   const kubectl = formatKubectl(node);
-  const describe = (kind: WorkloadKind, names: readonly string[], what: string) => ({
-    stop: { run: formatScale(kubectl, kind, names, 0), why: `stop ${what}` },
-    start: { run: formatScale(kubectl, kind, names, 1), why: `start ${what}` },
+  const describe = (names: readonly string[], what: string) => ({
+    stop: { run: formatScale(kubectl, names, 0), why: `stop ${what}` },
+    start: { run: formatScale(kubectl, names, 1), why: `start ${what}` },
   });
-  const control = controlWorkloads(node, (names, what) => describe('deployment', names, what));
+  const control = controlWorkloads(node, describe);
   if (node.postgres === undefined) return control;
 
-  const { stop, start } = describe('statefulset', node.postgres, 'PostgreSQL');
+  const servers = node.postgres.map((name) => `${STATEFUL_SET_PREFIX}${name}`);
+  const { stop, start } = describe(servers, 'PostgreSQL');
   return {
     ...control,
-    postgres: { stop: [stop, buildPodWait(kubectl, 'statefulset', node.postgres)], start: [start] },
+    postgres: { stop: [stop, buildPodWait(kubectl, servers)], start: [start] },
   };
 }
 
@@ -223,7 +223,7 @@ function buildEksControl(eks: EksWorkloads): NodeControl {
   const kubectl = formatKubectl(eks);
   const where = `with a kubectl for the cluster ${eks.cluster}`;
   return controlWorkloads(eks, (names, what) => {
-    const scaleTo = (replicas: number): string => formatScale(kubectl, 'deployment', names, replicas);
+    const scaleTo = (replicas: number): string => formatScale(kubectl, names, replicas);
     // Without the scaling to 0, a ReplicaSet whose pods were refused waits for minutes before its next try.
     const start = [scaleTo(0), formatBlockCommand(eks, 'lift', names), 'sleep 2', scaleTo(1)];
     return {

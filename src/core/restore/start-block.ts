@@ -1,4 +1,4 @@
-import type { WorkloadScope } from './workloads.ts';
+import { groupWorkloads, STATEFUL_SET_PREFIX, type WorkloadKind, type WorkloadScope } from './workloads.ts';
 
 /*
  * The start block is an admission policy. While the Namespace has the annotation of a Deployment, the API server refuses
@@ -9,11 +9,14 @@ import type { WorkloadScope } from './workloads.ts';
 const BLOCK_PREFIX = 'block.ledgerhold/';
 const REPLICAS_PREFIX = 'replicas.ledgerhold/';
 
+/** A key has only one slash, and no object has an underscore in its name. */
+const toKeyName = (workload: string): string => workload.replace('/', '_');
+
 /** The annotation that blocks a Deployment. Its value is the number of replicas before the stop. */
-export const getBlockKey = (deployment: string): string => `${BLOCK_PREFIX}${deployment}`;
+export const getBlockKey = (deployment: string): string => `${BLOCK_PREFIX}${toKeyName(deployment)}`;
 
 /** Keeps a number of replicas other than 1 between the end of the block and the scaling. */
-export const getReplicasKey = (deployment: string): string => `${REPLICAS_PREFIX}${deployment}`;
+export const getReplicasKey = (deployment: string): string => `${REPLICAS_PREFIX}${toKeyName(deployment)}`;
 
 /** The limit for the part of an annotation's key after the slash. */
 export const MAX_BLOCKED_NAME_LENGTH = 63;
@@ -53,14 +56,27 @@ export function buildBlockManifest(node: BlockedNode, subject: BlockSubject | un
   return subject === undefined ? block : [...block, ...buildLimitPolicy(node, subject), ...buildRole(node, subject)];
 }
 
-function bindPolicy(purpose: string, { namespace, network, node }: BlockedNode, spec: object): object[] {
+interface PolicySpec {
+  readonly matchConstraints: { readonly namespaceSelector?: object; readonly resourceRules: readonly object[] };
+  readonly [field: string]: unknown;
+}
+
+function bindPolicy(purpose: string, { namespace, network, node }: BlockedNode, spec: PolicySpec): object[] {
   const name = `ledgerhold-${purpose}.${namespace}.${network}.${node}`;
+  // The API server would fill in these defaults, and kubectl and Argo CD would then see a difference for ever.
+  const { namespaceSelector = {}, resourceRules } = spec.matchConstraints;
+  const matchConstraints = {
+    matchPolicy: 'Equivalent',
+    namespaceSelector,
+    objectSelector: {},
+    resourceRules: resourceRules.map((rule) => ({ ...rule, scope: '*' })),
+  };
   return [
     {
       apiVersion: ADMISSION,
       kind: 'ValidatingAdmissionPolicy',
       metadata: { name },
-      spec: { failurePolicy: 'Fail', ...spec },
+      spec: { failurePolicy: 'Fail', ...spec, matchConstraints },
     },
     {
       apiVersion: ADMISSION,
@@ -71,11 +87,25 @@ function bindPolicy(purpose: string, { namespace, network, node }: BlockedNode, 
   ];
 }
 
-function buildBlockPolicy(node: BlockedNode): object[] {
-  const { namespace, deployments } = node;
+/** Whether `o`, an owner of a pod, belongs to the workload `name`. */
+const IS_OWNER: Readonly<Record<WorkloadKind, string>> = {
   // A ReplicaSet has the name of its Deployment, and the hash that its pods have as a label.
-  const hash = "object.metadata.?labels[?'pod-template-hash'].orValue('')";
-  const ownsPod = `object.metadata.?ownerReferences.orValue([]).exists(o, o.kind == 'ReplicaSet' && o.name == name + '-' + ${hash})`;
+  deployment:
+    "o.kind == 'ReplicaSet' && o.name == name + '-' + object.metadata.?labels[?'pod-template-hash'].orValue('')",
+  statefulset: "o.kind == 'StatefulSet' && o.name == name",
+};
+
+/** An expression for the workloads that a request concerns, by their names in the annotations. */
+function selectConcerned({ kind, names }: ReturnType<typeof groupWorkloads>[number]): string {
+  const ownsPod = `object.metadata.?ownerReferences.orValue([]).exists(o, ${IS_OWNER[kind]})`;
+  const isScaled = `request.resource.resource == '${kind}s' && request.name == name`;
+  const concerned = `${toCel(names)}.filter(name, variables.isPod ? ${ownsPod} : ${isScaled})`;
+  return kind === 'deployment' ? concerned : `${concerned}.map(name, ${toCel(toKeyName(STATEFUL_SET_PREFIX))} + name)`;
+}
+
+function buildBlockPolicy(node: BlockedNode): object[] {
+  const { namespace } = node;
+  const groups = groupWorkloads(node.deployments);
   const lift = `${POLICY_MESSAGES.blocked}. To lift the block, run: kubectl annotate namespace ${namespace} ${BLOCK_PREFIX}`;
 
   return bindPolicy('block', node, {
@@ -83,15 +113,17 @@ function buildBlockPolicy(node: BlockedNode): object[] {
       namespaceSelector: { matchLabels: { 'kubernetes.io/metadata.name': namespace } },
       resourceRules: [
         { apiGroups: [''], apiVersions: ['v1'], operations: ['CREATE'], resources: ['pods'] },
-        { apiGroups: ['apps'], apiVersions: ['v1'], operations: ['UPDATE'], resources: ['deployments/scale'] },
+        {
+          apiGroups: ['apps'],
+          apiVersions: ['v1'],
+          operations: ['UPDATE'],
+          resources: groups.map(({ kind }) => `${kind}s/scale`),
+        },
       ],
     },
     variables: [
       { name: 'isPod', expression: "request.kind.kind == 'Pod'" },
-      {
-        name: 'concerned',
-        expression: `${toCel(deployments)}.filter(name, variables.isPod ? ${ownsPod} : request.name == name)`,
-      },
+      { name: 'concerned', expression: groups.map(selectConcerned).join(' + ') },
       {
         name: 'blocked',
         expression: `variables.concerned.filter(name, has(namespaceObject.metadata.annotations) && (${toCel(BLOCK_PREFIX)} + name) in namespaceObject.metadata.annotations)`,
@@ -152,8 +184,10 @@ function buildRole({ namespace, deployments, network, node }: BlockedNode, subje
   const metadata = { name: getRecoveryGroup(network, node), namespace };
   const rules = [
     { apiGroups: [''], resources: ['pods'], verbs: ['list'] },
-    { apiGroups: ['apps'], resources: ['deployments'], resourceNames: deployments, verbs: ['get'] },
-    { apiGroups: ['apps'], resources: ['deployments/scale'], resourceNames: deployments, verbs: ['get', 'patch'] },
+    ...groupWorkloads(deployments).flatMap(({ kind, names }) => [
+      { apiGroups: ['apps'], resources: [`${kind}s`], resourceNames: names, verbs: ['get'] },
+      { apiGroups: ['apps'], resources: [`${kind}s/scale`], resourceNames: names, verbs: ['get', 'patch'] },
+    ]),
     { apiGroups: [''], resources: ['namespaces'], resourceNames: [namespace], verbs: ['get', 'patch'] },
   ];
   return [

@@ -1,7 +1,33 @@
 import * as z from 'zod';
 import { defineError } from '../errors.ts';
 
-/** The Kubernetes Deployments of one node. */
+export type WorkloadKind = 'deployment' | 'statefulset';
+
+/** The config, and so every list of Deployments here, names a StatefulSet with this prefix. */
+export const STATEFUL_SET_PREFIX = 'statefulset/';
+
+export const parseWorkload = (given: string): { readonly kind: WorkloadKind; readonly name: string } =>
+  given.startsWith(STATEFUL_SET_PREFIX)
+    ? { kind: 'statefulset', name: given.slice(STATEFUL_SET_PREFIX.length) }
+    : { kind: 'deployment', name: given };
+
+/** As kubectl takes it, such as `deployment/participant`. */
+export const formatWorkload = (given: string): string =>
+  given.startsWith(STATEFUL_SET_PREFIX) ? given : `deployment/${given}`;
+
+/** The bare names of each kind that occurs. */
+export const groupWorkloads = (all: readonly string[]): { kind: WorkloadKind; names: string[] }[] =>
+  [...Map.groupBy(all.map(parseWorkload), ({ kind }) => kind)].map(([kind, some]) => ({
+    kind,
+    names: some.map(({ name }) => name),
+  }));
+
+export const describeClaimDeletion = (id: string): [text: string, remedy: string] => [
+  `Kubernetes would delete the volumes of ${id} when a recovery stops it`,
+  'Set its `persistentVolumeClaimRetentionPolicy.whenScaled` to `Retain`.',
+];
+
+/** The Kubernetes Deployments and StatefulSets of one node. */
 export interface WorkloadScope {
   readonly namespace: string;
   /** In the order of their start. */
@@ -30,6 +56,8 @@ export const WorkloadAccess = z.object({
   isMissing: z.boolean(),
   replicas: z.number(),
   managers: z.array(Manager),
+  /** It is a StatefulSet whose claims are deleted when it is scaled down. */
+  deletesClaims: z.boolean().optional(),
   scaleRefusal: z.string().optional(),
   /** The admission policy of the start block covers it. */
   hasPolicy: z.boolean(),

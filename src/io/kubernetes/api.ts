@@ -1,8 +1,9 @@
 import * as z from 'zod';
+import type { WorkloadKind } from '#core/restore/workloads.ts';
 
 const Marks = z.record(z.string(), z.string()).optional();
 
-/** The fields of a Deployment, a pod or a Namespace that a recovery reads. */
+/** The fields of a Deployment, a StatefulSet, a pod or a Namespace that a recovery reads. */
 export const Resource = z.object({
   metadata: z.object({
     name: z.string(),
@@ -16,6 +17,7 @@ export const Resource = z.object({
   spec: z
     .object({
       replicas: z.number().optional(),
+      persistentVolumeClaimRetentionPolicy: z.object({ whenScaled: z.string().optional() }).optional(),
       template: z
         .object({ spec: z.object({ containers: z.array(z.object({ image: z.string().optional() })) }) })
         .optional(),
@@ -45,9 +47,9 @@ export type Annotations = Readonly<Record<string, string | null>>;
 /** The calls to the API server, in one namespace. They reject with `ClusterUnavailable` or `ClusterRefused`. */
 export interface KubernetesApi {
   /** Undefined if there is no such object. */
-  get(kind: 'deployment' | 'namespace', name: string): Promise<Resource[] | undefined>;
+  get(kind: WorkloadKind | 'namespace', name: string): Promise<Resource[] | undefined>;
   listPods(): Promise<Resource[]>;
-  /** Scales Deployments, in this order. */
+  /** Scales workloads, in this order. Here and below, they have their names in the config. */
   scale(names: readonly string[], replicas: number): Promise<void>;
   /** Changes the annotations of the Namespace. */
   annotate(annotations: Annotations): Promise<void>;

@@ -2,7 +2,7 @@ import * as z from 'zod';
 import { LedgerholdError, tryOrUndefined } from '#core/errors.ts';
 import { tryParseJson } from '#core/parsing/json.ts';
 import { FIELD_MANAGER } from '#core/restore/start-block.ts';
-import { ClusterRefused, ClusterUnavailable } from '#core/restore/workloads.ts';
+import { ClusterRefused, ClusterUnavailable, parseWorkload, type WorkloadKind } from '#core/restore/workloads.ts';
 import { toPrintableLine } from '#core/text/printable.ts';
 import { createGuardedHttp, type HttpCall, type HttpResponse } from '../http/http.ts';
 import { createOriginAllowlist } from '../http/http-guard.ts';
@@ -38,7 +38,9 @@ export function createHttpsApi({ url, ca, signToken }: ClusterEndpoint, namespac
     totalMs: 15_000,
   });
   const namespacePath = `/api/v1/namespaces/${namespace}`;
-  const getDeploymentPath = (name: string): string => `/apis/apps/v1/namespaces/${namespace}/deployments/${name}`;
+  const getWorkloadPath = ({ kind, name }: { kind: WorkloadKind; name: string }): string =>
+    `/apis/apps/v1/namespaces/${namespace}/${kind}s/${name}`;
+  const getScalePath = (name: string): string => `${getWorkloadPath(parseWorkload(name))}/scale`;
 
   /** Resolves to a success, or to a refusal that a repetition would get too. */
   async function send(path: string, call: HttpCall = {}): Promise<HttpResponse> {
@@ -74,18 +76,18 @@ export function createHttpsApi({ url, ca, signToken }: ClusterEndpoint, namespac
   }
 
   return {
-    get: (kind, name) => read(kind === 'namespace' ? namespacePath : getDeploymentPath(name)),
+    get: (kind, name) => read(kind === 'namespace' ? namespacePath : getWorkloadPath({ kind, name })),
     listPods: async () => {
       const pods = await read(`${namespacePath}/pods`);
       if (pods === undefined) throw new ClusterUnavailable(`the pods of ${namespace} cannot be listed`, 'Try again.');
       return pods;
     },
     scale: async (names, replicas) => {
-      for (const name of names) assertAccepted(await patch(`${getDeploymentPath(name)}/scale`, { spec: { replicas } }));
+      for (const name of names) assertAccepted(await patch(getScalePath(name), { spec: { replicas } }));
     },
     annotate: async (annotations) => assertAccepted(await patch(namespacePath, { metadata: { annotations } })),
     tryScale: (name, replicas, fieldManager) =>
-      patch(`${getDeploymentPath(name)}/scale`, { spec: { replicas } }, { dryRun: 'All', fieldManager }),
+      patch(getScalePath(name), { spec: { replicas } }, { dryRun: 'All', fieldManager }),
     tryAnnotate: (annotations) => patch(namespacePath, { metadata: { annotations } }, { dryRun: 'All' }),
   };
 }

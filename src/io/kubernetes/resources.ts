@@ -1,4 +1,4 @@
-import type { Manager, WorkloadState } from '#core/restore/workloads.ts';
+import { type Manager, parseWorkload, type WorkloadState } from '#core/restore/workloads.ts';
 import { quoteShellArg } from '#core/text/shell-quote.ts';
 import type { Resource } from './api.ts';
 
@@ -6,11 +6,17 @@ import type { Resource } from './api.ts';
 export const getReplicas = (workload: Resource | undefined): number =>
   workload === undefined ? 0 : (workload.spec?.replicas ?? 1);
 
+export const deletesClaims = (workload: Resource | undefined): boolean =>
+  workload?.spec?.persistentVolumeClaimRetentionPolicy?.whenScaled === 'Delete';
+
 /** The pods of a Deployment that have not ended. Its status does not count the pod of a lost machine. */
-export function selectLivePods(deployment: string, all: readonly Resource[]): Resource[] {
+export function selectLivePods(given: string, all: readonly Resource[]): Resource[] {
+  const workload = parseWorkload(given);
   // A ReplicaSet has the name of its Deployment, and a hash.
   const isOwner = ({ kind, name }: Resource['metadata']['ownerReferences'][number]): boolean =>
-    kind === 'ReplicaSet' && name.replace(/-\w+$/, '') === deployment;
+    workload.kind === 'statefulset'
+      ? kind === 'StatefulSet' && name === workload.name
+      : kind === 'ReplicaSet' && name.replace(/-\w+$/, '') === workload.name;
   const hasEnded = ({ status }: Resource): boolean => ['Failed', 'Succeeded'].includes(status?.phase ?? '');
 
   return all.filter((pod) => !hasEnded(pod) && pod.metadata.ownerReferences.some(isOwner));

@@ -6,8 +6,8 @@ import {
   getReplicasKey,
   POLICY_MESSAGES,
 } from '#core/restore/start-block.ts';
-import { ClusterRefused, ClusterUnavailable } from '#core/restore/workloads.ts';
-import type { KubernetesApi } from './api.ts';
+import { ClusterRefused, ClusterUnavailable, formatWorkload, parseWorkload } from '#core/restore/workloads.ts';
+import type { KubernetesApi, Resource } from './api.ts';
 import { getReplicas, selectLivePods } from './resources.ts';
 
 const POLL_MS = 100;
@@ -36,7 +36,7 @@ async function isRefusedByPolicy(
   if (refusal === undefined) return false;
   if (Object.values(POLICY_MESSAGES).some((text) => refusal.includes(text))) return true;
 
-  throw new ClusterRefused(`deployment/${name} cannot be scaled: ${refusal}`, 'Run `ledgerhold doctor`.');
+  throw new ClusterRefused(`${formatWorkload(name)} cannot be scaled: ${refusal}`, 'Run `ledgerhold doctor`.');
 }
 
 export const hasPolicy = (api: KubernetesApi, name: string): Promise<boolean> =>
@@ -46,7 +46,12 @@ export const hasPolicy = (api: KubernetesApi, name: string): Promise<boolean> =>
 export const isBlocked = (api: KubernetesApi, name: string): Promise<boolean> =>
   isRefusedByPolicy(api, name, 1, FIELD_MANAGER);
 
-export const readDeployment = async (api: KubernetesApi, name: string) => (await api.get('deployment', name))?.[0];
+export function getWorkload(api: KubernetesApi, given: string): Promise<Resource[] | undefined> {
+  const { kind, name } = parseWorkload(given);
+  return api.get(kind, name);
+}
+
+export const readDeployment = async (api: KubernetesApi, name: string) => (await getWorkload(api, name))?.[0];
 
 export async function readAnnotations(api: KubernetesApi, namespace: string): Promise<Record<string, string>> {
   const [found] = (await api.get('namespace', namespace)) ?? [];
@@ -66,7 +71,7 @@ async function waitForBlock(api: KubernetesApi, name: string, wanted: boolean): 
   if (await pollUntil(async () => (await isBlocked(api, name)) === wanted, FOLLOW_SECONDS)) return;
 
   throw new ClusterUnavailable(
-    `after ${FOLLOW_SECONDS} s, the start of deployment/${name} is ${wanted ? 'not' : 'still'} blocked`,
+    `after ${FOLLOW_SECONDS} s, the start of ${formatWorkload(name)} is ${wanted ? 'not' : 'still'} blocked`,
     `Check whether something else changes the annotation ${getBlockKey(name)} of its Namespace.`,
   );
 }

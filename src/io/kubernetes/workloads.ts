@@ -1,17 +1,21 @@
 import { readOrElse, tryRead } from '#core/errors.ts';
 import { FIELD_MANAGER, getBlockKey } from '#core/restore/start-block.ts';
-import type {
-  ReleasedWorkload,
-  WorkloadAccess,
-  WorkloadScope,
-  WorkloadState,
-  Workloads,
+import {
+  ClusterRefused,
+  describeClaimDeletion,
+  parseWorkload,
+  type ReleasedWorkload,
+  type WorkloadAccess,
+  type WorkloadScope,
+  type WorkloadState,
+  type Workloads,
 } from '#core/restore/workloads.ts';
 import { mapConcurrent } from '../async/map-concurrent.ts';
 import type { KubernetesApi } from './api.ts';
-import { getReplicas, listManagers, selectLivePods, toWorkloadState } from './resources.ts';
+import { deletesClaims, getReplicas, listManagers, selectLivePods, toWorkloadState } from './resources.ts';
 import {
   findSavedReplicas,
+  getWorkload,
   hasPolicy,
   isBlocked,
   liftBlock,
@@ -34,7 +38,7 @@ export function createWorkloads(api: KubernetesApi, scope: WorkloadScope): Workl
 
 async function readStates(api: KubernetesApi, { deployments }: WorkloadScope): Promise<WorkloadState[]> {
   const read = await mapConcurrent(deployments, async (name) =>
-    ((await api.get('deployment', name)) ?? [undefined]).map((deployment) => ({ name, deployment })),
+    ((await getWorkload(api, name)) ?? [undefined]).map((deployment) => ({ name, deployment })),
   );
   const found = read.flat();
 
@@ -63,9 +67,11 @@ async function checkAccess(api: KubernetesApi, { deployments }: WorkloadScope): 
   await api.listPods();
 
   return mapConcurrent(deployments, async (name) => {
-    const found = await api.get('deployment', name);
+    const found = await getWorkload(api, name);
     const managers = (found ?? []).flatMap(listManagers);
     const facts = { name, isMissing: found === undefined, replicas: getReplicas(found?.[0]), managers };
+    if (deletesClaims(found?.[0])) return { ...facts, hasPolicy: false, deletesClaims: true };
+
     return facts.isMissing ? { ...facts, hasPolicy: false } : { ...facts, ...(await tryChanges(api, name)) };
   });
 }
@@ -99,6 +105,9 @@ async function listBlocks(api: KubernetesApi, { namespace, deployments }: Worklo
 }
 
 async function stop(api: KubernetesApi, { namespace }: WorkloadScope, names: readonly string[]): Promise<void> {
+  for (const name of names.filter((each) => parseWorkload(each).kind === 'statefulset'))
+    if (deletesClaims(await readDeployment(api, name))) throw new ClusterRefused(...describeClaimDeletion(name));
+
   const covered = await selectWithPolicy(api, names);
   if (covered.length > 0) await setBlocks(api, namespace, covered);
 

@@ -19,6 +19,10 @@ const defineKubernetesName = (pattern: RegExp, example: string) =>
 
 export const NamespaceName = defineKubernetesName(/^[a-z0-9](?:[-a-z0-9]*[a-z0-9])?$/, 'validator');
 export const DeploymentName = defineKubernetesName(/^[a-z0-9](?:[-.a-z0-9]*[a-z0-9])?$/, 'participant');
+export const WorkloadName = defineKubernetesName(
+  /^(?:statefulset\/)?[a-z0-9](?:[-.a-z0-9]*[a-z0-9])?$/,
+  'participant, or statefulset/NAME',
+);
 
 const replicasIgnored = z
   .boolean()
@@ -41,7 +45,12 @@ export const Deployment = defineExactlyOneSchema({
   }),
   kubernetes: z.strictObject({
     namespace: z.string(),
-    deployments: z.array(z.string()).min(1).describe('Deployments to scale to 0 before a restore, and to 1 after it'),
+    deployments: z
+      .array(z.string())
+      .min(1)
+      .describe(
+        'Deployments to scale to 0 before a restore, and to 1 after it. For a StatefulSet, write `statefulset/NAME`',
+      ),
     context: z.string().optional(),
     replicasIgnored,
     postgres: z
@@ -57,11 +66,13 @@ export const Deployment = defineExactlyOneSchema({
       .describe('In the account and Region of the stack'),
     namespace: NamespaceName,
     deployments: z
-      .array(DeploymentName)
+      .array(WorkloadName)
       .min(1)
       .max(16)
-      .describe('Deployments to stop before a restore, and to start after it'),
-    apps: z.array(DeploymentName).max(16).optional().describe('Deployments of its apps, which start after the others'),
+      .describe(
+        'Deployments to stop before a restore, and to start after it. For a StatefulSet, write `statefulset/NAME`',
+      ),
+    apps: z.array(WorkloadName).max(16).optional().describe('Deployments of its apps, which start after the others'),
     replicasIgnored,
     subnets: ProbePlacement.shape.subnets
       .optional()

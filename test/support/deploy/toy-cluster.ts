@@ -106,7 +106,7 @@ export async function startToyCluster(api: ApiServer, containers?: Containers) {
   await call('POST', '/api/v1/namespaces', { metadata: { name: NAMESPACE } });
   for (const name of DEPLOYMENTS) await call('POST', APPS, defineDeployment(name));
 
-  const options = ['--controllers=deployment,replicaset', '--leader-elect=false', '--secure-port=0'];
+  const options = ['--controllers=deployment,replicaset,statefulset', '--leader-elect=false', '--secure-port=0'];
   const manager = spawn('kube-controller-manager', [`--kubeconfig=${api.env.KUBECONFIG}`, ...options], {
     env: api.env,
     stdio: 'ignore',

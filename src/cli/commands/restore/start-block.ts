@@ -1,4 +1,5 @@
 import type { Command } from 'commander';
+import { formatWorkload } from '#core/restore/workloads.ts';
 import {
   BlockManifestJson,
   type BlockManifestRequest,
@@ -39,8 +40,8 @@ async function runRelease(cli: CliContext, request: { readonly node?: string }):
 
   const states = data.released.map(({ name, replicas, earlierReplicas }) =>
     replicas > 0
-      ? `  deployment/${name} is starting.`
-      : `  deployment/${name} has no replicas. To start it, scale it back to ${earlierReplicas}.`,
+      ? `  ${formatWorkload(name)} is starting.`
+      : `  ${formatWorkload(name)} has no replicas. To start it, scale it back to ${earlierReplicas}.`,
   );
   return { ...result, code: 'RELEASED', text: [`The start block of ${data.node} is lifted.`, ...states] };
 }

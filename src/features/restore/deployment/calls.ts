@@ -5,7 +5,7 @@ import {
   formatKubectl,
   POD_WAIT_SECONDS,
 } from '#core/restore/deployments.ts';
-import { isClusterFailure, type WorkloadState, type Workloads } from '#core/restore/workloads.ts';
+import { formatWorkload, isClusterFailure, type WorkloadState, type Workloads } from '#core/restore/workloads.ts';
 import { pause } from '#local/timers.ts';
 import type { Context } from '../../shared/context.ts';
 import { StepFailed, StepLeftToPerson } from '../shared/run-errors.ts';
@@ -68,7 +68,7 @@ async function stopAgainOrRefuse(workloads: Workloads, scaledUp: readonly Worklo
   const culprit = manager?.tool ?? 'something, such as a GitOps controller or an autoscaler,';
   const suspend = manager?.suspend === undefined ? 'Or suspend it.' : `Or run \`${manager.suspend}\`.`;
   throw new DeploymentUnusable(
-    `${culprit} has scaled deployment/${open.name} up again after its stop`,
+    `${culprit} has scaled ${formatWorkload(open.name)} up again after its stop`,
     `${INSTALL_BLOCK} ${suspend} Then run this again: it continues with the stop.`,
   );
 }

@@ -3,11 +3,18 @@ import { toFailFinding, toWarnFinding } from '#core/checks/results.ts';
 import { tryRead } from '#core/errors.ts';
 import { type EksWorkloads, toWorkloadScope } from '#core/restore/deployments.ts';
 import { getEksFunctionName } from '#core/restore/eks-function.ts';
-import type { WorkloadAccess, Workloads } from '#core/restore/workloads.ts';
+import { formatWorkload, type WorkloadAccess, type Workloads } from '#core/restore/workloads.ts';
 import { sha256 } from '#io/crypto/digest.ts';
 import { pause } from '#local/timers.ts';
 import type { Asker, LiveDeployment, Obstacle } from './deployment.ts';
-import { askCluster, INSTALL_BLOCK, listReplicaCautions, toMissingObstacle, toServices } from './workloads.ts';
+import {
+  askCluster,
+  INSTALL_BLOCK,
+  listReplicaCautions,
+  toClaimObstacle,
+  toMissingObstacle,
+  toServices,
+} from './workloads.ts';
 
 export async function openEksWorkloads({ signal }: Asker, eks: EksWorkloads): Promise<Workloads> {
   const { openEksFunction } = await import('#aws/deployment/eks-function.ts');
@@ -41,8 +48,9 @@ const toManualObstacle = (text: string, remedy: string): Obstacle => ({
 
 function judgeDeployment(eks: EksWorkloads, access: WorkloadAccess): Obstacle[] {
   const { isMissing, scaleRefusal, blockRefusal, hasPolicy, managers, replicas } = access;
-  const id = `deployment/${access.name}`;
+  const id = formatWorkload(access.name);
   if (isMissing) return [toMissingObstacle(eks.namespace, id)];
+  if (access.deletesClaims === true) return [toClaimObstacle(id)];
   if (scaleRefusal !== undefined) return [toManualObstacle(`${id} cannot be scaled: ${scaleRefusal}`, INSTALL_BLOCK)];
   if (blockRefusal !== undefined) return [toManualObstacle(`${id} cannot be blocked: ${blockRefusal}`, INSTALL_BLOCK)];
   if (hasPolicy) return [];

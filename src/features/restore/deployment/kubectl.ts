@@ -1,7 +1,7 @@
 import { tryOrUndefined } from '#core/errors.ts';
 import { formatKubectl, type KubernetesWorkloads } from '#core/restore/deployments.ts';
 import { FIELD_MANAGER } from '#core/restore/start-block.ts';
-import { ClusterRefused, ClusterUnavailable } from '#core/restore/workloads.ts';
+import { ClusterRefused, ClusterUnavailable, formatWorkload, parseWorkload } from '#core/restore/workloads.ts';
 import { quoteShellArg } from '#core/text/shell-quote.ts';
 import { type Annotations, type KubernetesApi, parseResources, type Resource } from '#io/kubernetes/api.ts';
 import { type Answer, type Asker, askShell } from './deployment.ts';
@@ -10,9 +10,10 @@ export const KUBECTL_ACCESS =
   'Use an account that may get and scale them, and list pods. In the Helm chart, set `rbac.scale: true`.';
 
 export interface KubectlApi extends KubernetesApi {
-  get(kind: 'deployment' | 'namespace' | 'statefulset', name: string): Promise<Resource[] | undefined>;
   mayScaleStatefulSet(name: string): Promise<boolean>;
 }
+
+const API_KINDS = { deployment: 'Deployment', statefulset: 'StatefulSet' };
 
 /** kubectl handles the plugins, client certificates and proxies of a kubeconfig. */
 export function createKubectlApi(ctx: Asker, node: KubernetesWorkloads): KubectlApi {
@@ -31,11 +32,12 @@ export function createKubectlApi(ctx: Asker, node: KubernetesWorkloads): Kubectl
     },
     listPods: async () => parseOutput(await ask('get', 'pods', '-o', 'json')),
     scale: async (names, replicas) =>
-      assertOk(await ask('scale', `--replicas=${replicas}`, ...names.map((name) => `deployment/${name}`))),
+      assertOk(await ask('scale', `--replicas=${replicas}`, ...names.map(formatWorkload))),
     annotate: async (annotations) => assertOk(await annotate(annotations)),
-    tryScale: async (name, replicas, manager) => {
+    tryScale: async (given, replicas, manager) => {
+      const { kind, name } = parseWorkload(given);
       // Given only a name, kubectl would first read the scale, and an account that scales need not be allowed that.
-      const target = JSON.stringify({ apiVersion: 'apps/v1', kind: 'Deployment', metadata: { name } });
+      const target = JSON.stringify({ apiVersion: 'apps/v1', kind: API_KINDS[kind], metadata: { name } });
       const patch = toPatchArgs('--filename=-', { spec: { replicas } }, manager);
       const call = formatCall(...patch, '--subresource=scale', '--dry-run=server');
       return findRefusal(await askShell(ctx, `printf %s ${quoteShellArg(target)} | ${call}`));

@@ -1,11 +1,18 @@
 import { toFailFinding, toWarnFinding } from '#core/checks/results.ts';
 import { type KubernetesWorkloads, toWorkloadScope } from '#core/restore/deployments.ts';
-import type { Manager, WorkloadAccess, Workloads } from '#core/restore/workloads.ts';
-import { getReplicas, listManagers } from '#io/kubernetes/resources.ts';
+import { formatWorkload, type Manager, type WorkloadAccess, type Workloads } from '#core/restore/workloads.ts';
+import { deletesClaims, getReplicas, listManagers } from '#io/kubernetes/resources.ts';
 import { createWorkloads } from '#io/kubernetes/workloads.ts';
 import { type Asker, type LiveDeployment, type Obstacle, toLocalObstacle } from './deployment.ts';
 import { createKubectlApi, KUBECTL_ACCESS, type KubectlApi } from './kubectl.ts';
-import { askCluster, INSTALL_BLOCK, listReplicaCautions, toMissingObstacle, toServices } from './workloads.ts';
+import {
+  askCluster,
+  INSTALL_BLOCK,
+  listReplicaCautions,
+  toClaimObstacle,
+  toMissingObstacle,
+  toServices,
+} from './workloads.ts';
 
 export const openKubectlWorkloads = (ctx: Asker, node: KubernetesWorkloads): Workloads =>
   createWorkloads(createKubectlApi(ctx, node), toWorkloadScope(node));
@@ -25,8 +32,9 @@ export function openKubernetes(ctx: Asker, node: KubernetesWorkloads): LiveDeplo
 }
 
 function judgeDeployment(node: KubernetesWorkloads, access: WorkloadAccess): Obstacle[] {
-  const id = `deployment/${access.name}`;
+  const id = formatWorkload(access.name);
   if (access.isMissing) return [toMissingObstacle(node.namespace, id)];
+  if (access.deletesClaims === true) return [toClaimObstacle(id)];
 
   if (access.blockRefusal !== undefined) {
     const remedy = `Use an account that may get and patch the Namespace ${node.namespace}. For a ServiceAccount, apply the output of \`ledgerhold start-block manifest --service-account NAMESPACE/NAME\`.`;
@@ -46,6 +54,7 @@ async function checkStatefulSet(api: KubectlApi, node: KubernetesWorkloads, name
   const id = `statefulset/${name}`;
   const found = await api.get('statefulset', name);
   if (found === undefined) return [toMissingObstacle(node.namespace, id)];
+  if (deletesClaims(found[0])) return [toClaimObstacle(id)];
 
   const mayScale = await api.mayScaleStatefulSet(name);
   const managers = node.replicasIgnored === true ? [] : found.flatMap(listManagers);

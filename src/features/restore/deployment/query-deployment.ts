@@ -2,6 +2,7 @@ import { readFile } from 'node:fs/promises';
 import { resolve } from 'node:path';
 import { parseEnv } from 'node:util';
 import { type Deployment, formatKubectl, toWorkloadScope } from '#core/restore/deployments.ts';
+import { formatWorkload } from '#core/restore/workloads.ts';
 import { quoteShellArg } from '#core/text/shell-quote.ts';
 import { runProgram } from '#io/process/program.ts';
 import { splitShellWords } from '#io/process/shell-words.ts';
@@ -46,7 +47,8 @@ export async function readInstalledSplice(
     return parseSpliceImageTag(states.flatMap(({ images }) => images).join(' '));
   }
   if (kubernetes === undefined) return undefined;
-  const list = `${formatKubectl(kubernetes)} get deployment ${toWorkloadScope(kubernetes).deployments.map(quoteShellArg).join(' ')} -o 'jsonpath={..image}'`;
+  const ids = toWorkloadScope(kubernetes).deployments.map((name) => quoteShellArg(formatWorkload(name)));
+  const list = `${formatKubectl(kubernetes)} get ${ids.join(' ')} -o 'jsonpath={..image}'`;
   return parseSpliceImageTag((await tryRunProgram(env, ...splitShellWords(list))) ?? '');
 }
 

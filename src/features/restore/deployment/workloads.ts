@@ -1,6 +1,11 @@
 import { toFailFinding, toWarnFinding } from '#core/checks/results.ts';
 import { type ClusterWorkloads, isClusterApp } from '#core/restore/deployments.ts';
-import { isClusterFailure, type WorkloadState } from '#core/restore/workloads.ts';
+import {
+  describeClaimDeletion,
+  formatWorkload,
+  isClusterFailure,
+  type WorkloadState,
+} from '#core/restore/workloads.ts';
 import { DeploymentUnreadable, type Obstacle, type Service } from './deployment.ts';
 
 // What kubectl and EKS have in common.
@@ -17,7 +22,7 @@ export async function askCluster<T>(ask: () => Promise<T>): Promise<T> {
 }
 
 export const describeWorkload = ({ name, pods }: WorkloadState): string =>
-  `deployment/${name}${pods.map((pod) => ` (pod ${pod.name})`).join('')}`;
+  `${formatWorkload(name)}${pods.map((pod) => ` (pod ${pod.name})`).join('')}`;
 
 export const toServices = (node: ClusterWorkloads, states: readonly WorkloadState[]): Service[] =>
   states.map((each) => ({
@@ -33,6 +38,9 @@ export const toMissingObstacle = (namespace: string, id: string): Obstacle =>
     `the namespace ${namespace} has no ${id}`,
     'Install it, or correct its name in `deployment`.',
   );
+
+export const toClaimObstacle = (id: string): Obstacle =>
+  toFailFinding('WORKLOAD_DELETES_CLAIMS', ...describeClaimDeletion(id));
 
 /** Only the start block keeps the number of replicas. */
 export function listReplicaCautions(id: string, replicas: number): Obstacle[] {

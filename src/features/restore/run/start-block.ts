@@ -3,8 +3,8 @@ import * as z from 'zod';
 import { omitArchives } from '#config/sets/archives.ts';
 import { type ClusterWorkloads, formatBlockCommand, toWorkloadScope } from '#core/restore/deployments.ts';
 import { type BlockSubject, buildBlockManifest, getRecoveryGroup } from '#core/restore/start-block.ts';
-import { isClusterFailure, ReleasedWorkload } from '#core/restore/workloads.ts';
-import { DeploymentName, NamespaceName } from '#protocols/schema/deployment-schema.ts';
+import { formatWorkload, isClusterFailure, ReleasedWorkload } from '#core/restore/workloads.ts';
+import { DeploymentName, NamespaceName, WorkloadName } from '#protocols/schema/deployment-schema.ts';
 import { type LoadedConfig, requireNamedOrOnlyNode } from '../../shared/config.ts';
 import type { Context } from '../../shared/context.ts';
 import { UsageError } from '../../shared/usage-error.ts';
@@ -71,7 +71,7 @@ export function formatBlockManifest(
   const { namespace, deployments } = toWorkloadScope(workloads);
 
   const invalid = NamespaceName.safeParse(namespace).success
-    ? deployments.find((name) => !DeploymentName.safeParse(name).success)
+    ? deployments.find((name) => !WorkloadName.safeParse(name).success)
     : namespace;
   if (invalid !== undefined)
     throw new UsageError(
@@ -128,7 +128,7 @@ export const listStartBlocks = async (ctx: Context, workloads: ClusterWorkloads)
   (await openWorkloads(ctx, workloads)).listBlocks();
 
 export const describeStartBlock = (node: string, names: readonly string[]): string =>
-  `a recovery has left the start of ${node} blocked, so ${names.map((name) => `deployment/${name}`).join(', ')} can get no pod`;
+  `a recovery has left the start of ${node} blocked, so ${names.map(formatWorkload).join(', ')} can get no pod`;
 
 export function adviseOnStartBlock(ctx: Context, node: string, workloads: ClusterWorkloads, names: readonly string[]) {
   const release = ctx.formatCommand(['start-block', 'release', '--node', node]);

@@ -31,6 +31,7 @@ import {
 import { pollUntilDefined } from '#test/support/processes.ts';
 
 const GROUP = 'ledgerhold-recovery:lab:bank';
+const GROUP_OF_SETS = 'ledgerhold-recovery:lab:sets';
 const SCOPE = { namespace: NAMESPACE, deployments: DEPLOYMENTS };
 const EKS = { cluster: 'ledger', ...SCOPE };
 const APPS = `/apis/apps/v1/namespaces/${NAMESPACE}`;
@@ -90,7 +91,7 @@ describeWithPrograms(CLUSTER_PROGRAMS, 'the start block, at a real API server', 
 
   beforeAll(async () => {
     folder = await mkdtemp(join(tmpdir(), 'ledgerhold-block-'));
-    api = await startApiServer(folder, { groups: [GROUP] });
+    api = await startApiServer(folder, { groups: [GROUP, GROUP_OF_SETS] });
     cluster = await startToyCluster(api);
     await generateSigningKeyFile(join(folder, 'key.pem'));
     await writeConfig('ledgerhold.yaml', { kubernetes: SCOPE });
@@ -162,6 +163,11 @@ describeWithPrograms(CLUSTER_PROGRAMS, 'the start block, at a real API server', 
 
   describe('once it is installed', () => {
     beforeAll(() => install('--config', 'eks.yaml'));
+
+    test('a second `kubectl apply` changes nothing', async () => {
+      const lines = (await kubectl(`apply -f ${join(folder, 'manifest.yaml')}`)).trim().split('\n');
+      expect(lines).toEqual(Array.from({ length: 6 }, () => expect.stringMatching(/ unchanged$/)));
+    });
 
     test('the checks prove it, and change nothing', async () => {
       const readVersions = () => kubectl(`get deployments,namespaces -o jsonpath={..generation}{..annotations}`);
@@ -277,6 +283,51 @@ describeWithPrograms(CLUSTER_PROGRAMS, 'the start block, at a real API server', 
       expect([await isBlocked(openApi(), 'participant'), await cluster.listPods()]).toEqual([true, []]);
       expect(await paste(manual.start)).toMatchObject({ isOk: true });
       await cluster.waitForPods(DEPLOYMENTS);
+    });
+
+    test('a StatefulSet is blocked, stopped and started too, unless that would delete its claims', async () => {
+      const scope = { ...SCOPE, deployments: ['statefulset/ledger', 'validator-app'] };
+      await cluster.call('POST', `${APPS}/statefulsets`, { ...defineDeployment('ledger'), kind: 'StatefulSet' });
+      await writeConfig('sets.yaml', { eks: { ...EKS, ...scope } }, 'sets');
+      await install('--config', 'sets.yaml');
+      const https = openApi(api.tokens.get(GROUP_OF_SETS));
+      await pollUntilDefined(
+        async () => (await hasPolicy(https, 'statefulset/ledger')) || undefined,
+        'the policy',
+        200,
+      );
+      await cluster.waitForPods([...DEPLOYMENTS, 'ledger']);
+      const setPolicy = (whenScaled: string) =>
+        cluster.call('PATCH', `${APPS}/statefulsets/ledger`, {
+          spec: { persistentVolumeClaimRetentionPolicy: { whenScaled } },
+        });
+
+      const workloads = createWorkloads(https, scope);
+      const byKubectl = buildNodeControl({ kubernetes: scope }) as NodeControl;
+      for (const [stop, start] of [
+        [() => workloads.stop(scope.deployments), () => workloads.start(scope.deployments)],
+        [() => execute(byKubectl.stop), () => execute(byKubectl.start)],
+      ]) {
+        await stop?.();
+        await execute(byKubectl.stop.slice(1));
+        await expect(kubectl('scale statefulset/ledger --replicas=1')).rejects.toThrow('statefulset_ledger-');
+        await cluster.call('PATCH', `${APPS}/statefulsets/ledger`, { spec: { replicas: 1 } });
+        const hasRefusal = async () =>
+          (await kubectl('get events')).match(/statefulset\/ledger .*blocked by/) ?? undefined;
+        await pollUntilDefined(hasRefusal, 'a refused pod', 200);
+        expect(await workloads.read()).toMatchObject([{ state: 'down', replicas: 1 }, { state: 'down' }]);
+
+        await start?.();
+        await cluster.waitForPods([...DEPLOYMENTS, 'ledger']);
+        expect(await workloads.read()).toMatchObject([{ state: 'up', pods: [{ name: 'ledger-0' }] }, { state: 'up' }]);
+      }
+
+      await setPolicy('Delete');
+      expect(await workloads.check()).toMatchObject([{ deletesClaims: true }, { hasPolicy: true }]);
+      await expect(workloads.stop(scope.deployments)).rejects.toThrow('would delete the volumes of statefulset/ledger');
+      expect(await cluster.listBlocks()).toEqual([]);
+      await setPolicy('Retain');
+      await kubectl('scale statefulset/ledger --replicas=0');
     });
 
     test('a ServiceAccount gets the same access with --service-account, also for two nodes', async () => {

@@ -1,4 +1,5 @@
 import { formatKubectl } from '#core/restore/deployments.ts';
+import { formatWorkload } from '#core/restore/workloads.ts';
 import { quoteShellArg, quoteShellPath } from '#core/text/shell-quote.ts';
 import type { LedgerCommand, LedgerCommandPorts } from '#protocols/contracts/ledger-command.ts';
 import type { SpliceNode } from '../schema.ts';
@@ -147,7 +148,7 @@ function buildKubernetesMigrationSteps(
 ): ManualStep[] {
   const { migrationId } = record;
   const name = kubernetes.deployments.find((each) => each.includes('validator')) ?? 'validator-app';
-  const app = quoteShellArg(`deployment/${name}`);
+  const app = quoteShellArg(formatWorkload(name));
   const control = formatKubectl(kubernetes);
   return [
     {
