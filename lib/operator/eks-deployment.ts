@@ -1,3 +1,4 @@
+import { CfnResource, Stack } from 'aws-cdk-lib';
 import { Connections, type IConnectable, type ISecurityGroup, Port } from 'aws-cdk-lib/aws-ec2';
 import { Construct } from 'constructs';
 import type { Config } from '#config/schema.ts';
@@ -6,6 +7,7 @@ import { sha256 } from '#io/crypto/digest.ts';
 import { formatArn } from '../permissions/grants.ts';
 import type { CommonNodeProps, EksDeploymentProps } from '../props.ts';
 import { PropsInvalid } from '../props-invalid.ts';
+import { refuseAtSynthesis } from '../refusals.ts';
 
 function getClusterName(node: string, { cluster }: EksDeploymentProps): string {
   // In older releases of the CDK, `eks.ICluster` has no `clusterRef`.
@@ -33,9 +35,37 @@ export const toEksConfig = (node: string, eks: EksDeploymentProps): object => ({
   securityGroups: listIds(node, 'securityGroups', eks.securityGroups, 'securityGroupId'),
 });
 
-/** Opens a private endpoint to the node's function, if the app knows the cluster's security groups. */
+const isResourceOfType = (type: string) => (each: Construct) =>
+  CfnResource.isCfnResource(each) && each.cfnResourceType === type;
+
+/** The mode of a cluster that the app defines. Undefined if it is not known, as for an imported one. */
+function findAuthenticationMode(cluster: Construct): unknown {
+  const parts = cluster.node.findAll();
+  // `eks.Cluster` is a custom resource, whose properties cannot be read.
+  if (parts.some(isResourceOfType('Custom::AWSCDK-EKS-Cluster')))
+    return Object(cluster).authenticationMode ?? 'CONFIG_MAP';
+
+  const plain = parts.find(isResourceOfType('AWS::EKS::Cluster'));
+  if (plain === undefined) return undefined;
+  return Stack.of(plain).resolve(Object(plain).accessConfig)?.authenticationMode ?? 'CONFIG_MAP';
+}
+
+/** EKS refuses an access entry in the mode CONFIG_MAP, and the deployment would roll back. */
+function refuseClusterWithoutAccessEntries(name: string, cluster: unknown): void {
+  if (!Construct.isConstruct(cluster)) return;
+
+  refuseAtSynthesis(cluster, 'ledgerhold:eks-authentication', () =>
+    findAuthenticationMode(cluster) === 'CONFIG_MAP'
+      ? `${cluster.node.path} has the authentication mode CONFIG_MAP, in which EKS refuses the access entry that stops and starts ${name}. Give the cluster the mode API_AND_CONFIG_MAP, which cannot be reverted. Or replace \`deployment.eks\` with \`deployment.kubernetes\`, which uses your own kubectl.`
+      : undefined,
+  );
+}
+
+/** Checks that the cluster can admit the node's function, and opens a private endpoint if the app knows its security groups. */
 export function openClusterEndpoint({ name, deployment }: CommonNodeProps, inherited: readonly ISecurityGroup[]): void {
   const { cluster, securityGroups = inherited } = { ...deployment?.eks };
+  refuseClusterWithoutAccessEntries(name, cluster);
+
   const { connections } = Object(cluster) as Partial<IConnectable>;
   if (connections === undefined || !Array.isArray(securityGroups)) return;
 

@@ -111,7 +111,12 @@ function avoidStackCycle(grantee: IGrantable, storage: Storage, { used }: GrantC
 export function grantOperator(given: IGrantable, storage: Storage, level: Level, context: GrantContext): Grant {
   const grantee = avoidStackCycle(given, storage, context);
   const permissions = listPermissions(storage, context);
-  const fixed = LEVELS[level].flatMap((each) => permissions[each]);
+  const included: readonly Level[] = LEVELS[level];
+  // `status` asks the probes, which only read. `backup` has them in its own statement, because a policy's size is limited.
+  const probes: Permission[] = included.includes('backup')
+    ? []
+    : [[['lambda:InvokeFunction'], listProbeArnPatterns(storage)]];
+  const fixed = [...included.flatMap((each) => permissions[each]), ...probes];
   return [
     ...addPermissions(grantee, storage, fixed),
     ...(level === 'restore' ? grantDatabases(given, grantee, storage, context, measure(storage, fixed)) : []),

@@ -44,7 +44,8 @@ const FORWARDED_ERRORS = [
 ];
 
 const REMEDIES: Readonly<Record<string, string>> = {
-  AccessDeniedException: 'Use a role with `grantRestore` or `grantBackup`, or allow lambda:InvokeFunction on it.',
+  AccessDeniedException:
+    'Deploy this version and use a role with `grantRead` or another grant, or allow lambda:InvokeFunction on it.',
   ResourceNotFoundException: 'Deploy the stack with the node’s `probe`, and check the account and the Region.',
 };
 const DEFAULT_REMEDY =

@@ -5,8 +5,9 @@ import { afterAll, expect, test } from '@jest/globals';
 import { App, Stack } from 'aws-cdk-lib';
 import { Annotations, Match, Template } from 'aws-cdk-lib/assertions';
 import { type IVpc, SubnetType, Vpc } from 'aws-cdk-lib/aws-ec2';
-import { CfnCluster, Cluster } from 'aws-cdk-lib/aws-eks';
+import { AuthenticationMode, CfnCluster, Cluster, KubernetesVersion } from 'aws-cdk-lib/aws-eks';
 import { AccountRootPrincipal, Role } from 'aws-cdk-lib/aws-iam';
+import { LayerVersion } from 'aws-cdk-lib/aws-lambda';
 import { DatabaseInstance, DatabaseInstanceEngine } from 'aws-cdk-lib/aws-rds';
 import { type EksDeploymentProps, Ledgerhold } from '#lib/cdk.ts';
 import { UNBUNDLED } from '#lib/steps/step-lambda.ts';
@@ -37,6 +38,7 @@ function createStack(defineEks: DefineEks): Stack {
   });
   backup.grantRestore(new Role(stack, 'OnCall', { assumedBy: new AccountRootPrincipal() }));
   backup.grantBackup(new Role(stack, 'Pipeline', { assumedBy: new AccountRootPrincipal() }));
+  backup.grantRead(new Role(stack, 'Reader', { assumedBy: new AccountRootPrincipal() }));
   return stack;
 }
 
@@ -107,4 +109,40 @@ test.each<[RegExp, () => object]>([
   [/did you mean apps/, () => ({ app: ['validator-app'] })],
 ])('synthesis refuses with %s', (message, define) => {
   expect(() => synthesize(define)).toThrow(message);
+});
+
+test.each([
+  ['Cluster', undefined, 1],
+  ['Cluster', AuthenticationMode.API, 0],
+  ['CfnCluster', undefined, 1],
+  ['CfnCluster', AuthenticationMode.API_AND_CONFIG_MAP, 0],
+  ['imported cluster', undefined, 0],
+] as const)('a %s with the authentication mode %s gets %i refusals', (kind, authenticationMode, count) => {
+  const mode = authenticationMode && { authenticationMode };
+  const stack = createStack((scope, vpc) => {
+    if (kind === 'imported cluster')
+      return { cluster: Cluster.fromClusterAttributes(scope, 'Eks', { clusterName: 'a' }) };
+    if (kind === 'CfnCluster') {
+      const props = { roleArn: 'arn:aws:iam::111111111111:role/eks', resourcesVpcConfig: { subnetIds: [] } };
+      return { cluster: new CfnCluster(scope, 'Eks', { ...props, ...(mode && { accessConfig: mode }) }) };
+    }
+    const kubectlLayer = LayerVersion.fromLayerVersionArn(
+      scope,
+      'Kubectl',
+      'arn:aws:lambda:eu-central-1:111111111111:layer:kubectl:1',
+    );
+    const version = KubernetesVersion.of('1.34');
+    return { cluster: new Cluster(scope, 'Eks', { vpc, version, kubectlLayer, defaultCapacity: 0, ...mode }) };
+  });
+
+  const refusals = Annotations.fromStack(stack).findError('*', Match.stringLikeRegexp('API_AND_CONFIG_MAP'));
+  expect(refusals).toHaveLength(count);
+});
+
+test('`grantRead` may ask the probes, as `status` does, but not call the function that stops a node', () => {
+  const template = synthesize(() => ({}));
+  const isOfReader = (id: string) => id.startsWith('Reader');
+
+  expect(listPoliciesWith(template, 'ledgerhold-acme_Probe_').some(isOfReader)).toBe(true);
+  expect(listPoliciesWith(template, 'ledgerhold-acme_Eks_').some(isOfReader)).toBe(false);
 });
