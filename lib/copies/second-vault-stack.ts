@@ -41,6 +41,7 @@ import { CopyDrills } from './copy-drills.ts';
 import { COPY_RECORDS_PATTERN } from './copy-snapshots.ts';
 import { PruneCopies } from './prune-copies.ts';
 import { admitRole, READ_BACK_READER, REPORT_READER } from './readers.ts';
+import { chooseSecondStage, refuseForeignPipeline } from './second-stage.ts';
 import { createSnapshotCopyRole, type SnapshotOrigin } from './snapshot-keeper.ts';
 import { WatchCopies } from './watch-copies.ts';
 
@@ -65,7 +66,9 @@ export class SecondVaultStack extends NetworkStack {
     const regionInNames = getRegionIfUsedInNames(config);
     const sidSuffix = `Ledgerhold: second vault of ${network}`;
     super(app, config, getSecondVaultStackName(network, regionInNames), sidSuffix, { account, region });
-    setRefusalPolicy(this, decideRefusals(config, new Date()));
+    const policyOfRefusals = decideRefusals(config, new Date());
+    setRefusalPolicy(this, policyOfRefusals);
+    if (from.account !== account) refuseForeignPipeline(this, policyOfRefusals);
     // The owner of the second account may deploy this stack alone.
     addRemarks(this, findCopyQuotaOverruns(config).map(toRemark));
     avoidAccessLogAcls(this);
@@ -180,7 +183,7 @@ export function createSecondVaultStack(app: App, config: Config): SecondVaultSta
   const location = getSecondVaultLocation(config);
   if (location === undefined || config.aws === undefined) return undefined;
   const { account, region } = config.aws;
-  return new SecondVaultStack(app, config, location, { account, region });
+  return new SecondVaultStack(chooseSecondStage(app) as App, config, location, { account, region });
 }
 
 /** Nobody from the first account can delete anything here, or forge the results of this account's tests and audits. */
