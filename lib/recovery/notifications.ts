@@ -1,4 +1,4 @@
-import { Duration } from 'aws-cdk-lib';
+import { Aws, Duration } from 'aws-cdk-lib';
 import { EventField, Rule, RuleTargetInput } from 'aws-cdk-lib/aws-events';
 import { SfnStateMachine } from 'aws-cdk-lib/aws-events-targets';
 import { type IRole, Role, ServicePrincipal } from 'aws-cdk-lib/aws-iam';
@@ -6,6 +6,7 @@ import type { ITopic } from 'aws-cdk-lib/aws-sns';
 import { type Chain, type IStateMachine, JsonPath, Pass, TaskInput } from 'aws-cdk-lib/aws-stepfunctions';
 import { SnsPublish } from 'aws-cdk-lib/aws-stepfunctions-tasks';
 import { Construct } from 'constructs';
+import { describeOrigin } from '#core/checks/messages.ts';
 import { buildChatMessage, buildNotification } from '#core/restore/workflow-notification.ts';
 import {
   addRolePermission,
@@ -14,6 +15,9 @@ import {
   recordPermissionReasons,
 } from '../permissions/grants.ts';
 import { createTracedStateMachine } from '../steps/workflow-parts.ts';
+
+/** For a notification with a fixed text. The others name their execution’s ARN. */
+export const ORIGIN = describeOrigin({ account: Aws.ACCOUNT_ID, region: Aws.REGION });
 
 /** Publishes the `notification` of the state's input. */
 export function createPublishTask(scope: Construct, topic: ITopic): SnsPublish {

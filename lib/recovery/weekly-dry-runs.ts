@@ -18,7 +18,7 @@ import { buildNotification } from '#core/restore/workflow-notification.ts';
 import { createScheduleRole } from '../steps/schedule-starts.ts';
 import type { StepLambda } from '../steps/step-lambda.ts';
 import { createTracedStateMachine } from '../steps/workflow-parts.ts';
-import { createPublishTask, grantNotification } from './notifications.ts';
+import { createPublishTask, grantNotification, ORIGIN } from './notifications.ts';
 
 type RecoveryStep = StepLambda<typeof advanceRecovery>;
 
@@ -28,6 +28,7 @@ const RETRY = { errors: ['States.ALL'], interval: Duration.minutes(1), backoffRa
 const NOT_RUN = buildNotification('WEEKLY DRY RUN FAILED', [
   'The Lambda of the recovery workflow has failed repeatedly, so a recovery by the workflow may fail too.',
   'Start a dry run in the recovery workflow, and read the Lambda’s log.',
+  ORIGIN,
 ]);
 
 /**

@@ -32,7 +32,7 @@ import type { LedgerBackup } from '../sets/ledger-backup.ts';
 import { StepLambda } from '../steps/step-lambda.ts';
 import { createTracedStateMachine } from '../steps/workflow-parts.ts';
 import type { Storage } from '../storage/storage.ts';
-import { AbortedRecoveryNotice, createPublishTask, grantNotification } from './notifications.ts';
+import { AbortedRecoveryNotice, createPublishTask, grantNotification, ORIGIN } from './notifications.ts';
 import type { RecoveryScope } from './scope.ts';
 import { WeeklyDryRuns } from './weekly-dry-runs.ts';
 
@@ -136,7 +136,7 @@ function buildFlow(scope: Construct, { lambda }: StepLambda<typeof advanceRecove
       status: INTERRUPTED.status,
       error: INTERRUPTED.error.name,
       cause: JSON.stringify(INTERRUPTED),
-      notification: buildNotification(INTERRUPTED.status, [INTERRUPTED.message, ...INTERRUPTED.instructions]),
+      notification: buildNotification(INTERRUPTED.status, [INTERRUPTED.message, ...INTERRUPTED.instructions, ORIGIN]),
     }),
   });
   const advance = new LambdaInvoke(scope, 'Advance', {

@@ -1,7 +1,7 @@
 import { randomInt } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { PublishCommand, paginateListSubscriptionsByTopic, SNSClient } from '@aws-sdk/client-sns';
-import type { MessageTopic, Subscription } from '#core/checks/messages.ts';
+import { describeOrigin, type MessageTopic, type Subscription } from '#core/checks/messages.ts';
 import { defineError } from '#core/errors.ts';
 import { createAwsClient } from '../clients/create-client.ts';
 import { callAws, type ErrorRules } from '../clients/translate-error.ts';
@@ -25,12 +25,15 @@ const toRules = (what: string, remedy: string): ErrorRules => ({
 /** For a Lambda step. */
 export function openLambdaMessageTopic(TopicArn: string, wait: (ms: number) => Promise<void> = sleep): MessageTopic {
   const client = createAwsClient(SNSClient, LIMITS);
+  // The topic is in the stack of its senders.
+  const [region = '', account = ''] = TopicArn.split(':').slice(3);
+  const origin = describeOrigin({ account, region });
 
   return {
     publish: async ({ subject, text }, { isStaggered = false } = {}) => {
       if (isStaggered) await wait(randomInt(STAGGER_MS));
 
-      const command = new PublishCommand({ TopicArn, Subject: subject, Message: text });
+      const command = new PublishCommand({ TopicArn, Subject: subject, Message: `${text}\n${origin}\n` });
       await callAws(toRules(`a message could not be sent to ${TopicArn}`, REMEDY), () => client.send(command));
     },
     listSubscriptions: () => listSubscriptions(client, TopicArn, REMEDY),

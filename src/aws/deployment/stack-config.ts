@@ -22,20 +22,31 @@ export interface StackConfig {
 const createClient = (name: string) =>
   createAwsClient(CloudFormationClient, buildClientOptions(/^arn:[\w-]+:cloudformation:([\w-]+):/.exec(name)?.[1]));
 
+/** The credentials of a role or of Identity Center know their account, so this needs no call to STS. */
+async function describeClientPlace({ config }: CloudFormationClient): Promise<string> {
+  const region = await config.region();
+  const { accountId } = await config.credentials();
+  return ` in ${region}${accountId === undefined ? '' : ` of account ${accountId}`}`;
+}
+
 /** Reads the config that a stack has published, by its name or ARN. Rejects with `NoStackConfig` or `StackUnreadable`. */
 export async function readStackConfig(name: string): Promise<StackConfig> {
   const client = createClient(name);
   const where = 'Check AWS_PROFILE and AWS_REGION, or give the stack’s ARN.';
+  let place = '';
   const rules: ErrorRules = {
     toError: ({ code, reason }) =>
       code === 'ValidationError'
-        ? new NoStackConfig(`there is no stack ${name}`, where)
+        ? new NoStackConfig(`there is no stack ${name}${place}`, where)
         : new StackUnreadable(
-            `the stack ${name} cannot be read: ${reason}`,
+            `the stack ${name}${place} cannot be read: ${reason}`,
             `${where} You need cloudformation:DescribeStacks. If the stack is lost, run \`ledgerhold init --vault URL\`.`,
           ),
   };
-  const describe = () => client.send(new DescribeStacksCommand({ StackName: name }));
+  const describe = async () => {
+    place = await describeClientPlace(client);
+    return client.send(new DescribeStacksCommand({ StackName: name }));
+  };
   const { Stacks: [stack] = [] } = await callAws(rules, describe).finally(() => client.destroy());
 
   const [only, another] = (stack?.Outputs ?? []).filter(({ OutputKey }) => OutputKey?.includes(CONFIG_OUTPUT));

@@ -85,6 +85,10 @@ export function markSent(open: readonly OpenProblem[], { main, others }: DueProb
   return open.map((each) => (sent.has(getKey(each)) ? { ...each, isSent: true } : each));
 }
 
+/** The last line of a message. Networks in several accounts or Regions may have the same name, and so may their stacks. */
+export const describeOrigin = ({ account, region }: Readonly<Record<'account' | 'region', string>>): string =>
+  `Account ${account}, Region ${region}. Run commands with credentials for that account, and with AWS_REGION=${region}.`;
+
 /** SNS accepts a subject of fewer than 100 printable ASCII characters. */
 const MAX_SUBJECT_LENGTH = 99;
 /** A cause may quote a program's output. */

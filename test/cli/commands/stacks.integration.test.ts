@@ -67,7 +67,26 @@ test('`status` shows every stack, also beside one that cannot be read, and exits
   const damaged = await account.cli('--stack', 'Ledger', '--stack', 'Other', 'status', '--check', '--stack', 'Gone');
   expect(damaged.exit).toBe(1);
   expect(damaged.stdout).toContain('of participant is missing or not available');
-  expect(damaged.stdout).toMatch(/^Stack Ledger\n.*--stack Ledger.*\nStack Other\n.*--stack Other.*\nStack Gone\n/s);
+  expect(damaged.stdout).toMatch(
+    /^Ledger and Other need attention. Gone could not be read.\n\nStack Ledger, account 1{12}, Region eu-central-1\n.*--stack Ledger.*\nStack Other, .*--stack Other.*\nStack Gone\n/s,
+  );
+});
+
+test('`status` gives one verdict for several stacks, also without --check, and says where it has looked', async () => {
+  await using account = await startAccount();
+  const readStatus = async (...stacks: string[]) =>
+    (await account.cli('status', '--json', ...stacks.flatMap((stack) => ['--stack', stack]))).json();
+
+  account.rds.state.snapshots.clear();
+  expect(await readStatus('Ledger', 'Other')).toMatchObject({
+    ok: true,
+    needsAttention: true,
+    verdict: 'Ledger and Other need attention.',
+    stacks: [{ account: '111111111111', region: 'eu-central-1' }, { stack: 'Other' }],
+  });
+  expect(await readStatus('Ledger', 'Gone')).toMatchObject({
+    stacks: [{}, { error: { message: expect.stringMatching(/^there is no stack Gone in [a-z]+-[a-z]+-\d/) } }],
+  });
 });
 
 test('any other command refuses a second stack, but not the same one twice', async () => {

@@ -123,7 +123,7 @@ const serveStack = (folder: string, deployed: Record<'status' | 'policy', string
       Topic: { Type: 'AWS::SNS::Topic' },
     };
     const output = `<OutputKey>LedgerholdConfig</OutputKey><OutputValue>${config}</OutputValue>`;
-    const stack = `<StackId>stack/Ledger/1</StackId><StackStatus>${deployed.status}</StackStatus><Outputs><member>${output}</member></Outputs>`;
+    const stack = `<StackId>arn:aws:cloudformation:eu-central-1:111111111111:stack/Ledger/1</StackId><StackStatus>${deployed.status}</StackStatus><Outputs><member>${output}</member></Outputs>`;
     const result =
       action === 'GetTemplate'
         ? `<TemplateBody>${JSON.stringify({ Resources })}</TemplateBody>`

@@ -50,7 +50,8 @@ async function runStatus(cli: CliContext, options: Options): Promise<CommandResu
 async function openStatus(cli: CliContext, options: Options): Promise<StatusReader> {
   const read = await (options.vault === undefined ? openNetworkStatus : openVaultStatus)(cli, options);
   return async () => {
-    const { assessment, ...result } = await read();
+    const result = await read();
+    const { assessment } = result;
     return options.check === true && assessment.needsAttention
       ? { ...result, exit: getCheckExitCode(assessment), code: 'NEEDS_ATTENTION' }
       : { ...result, exit: 0 };

@@ -83,17 +83,19 @@ const joinParagraphs = (paragraphs: readonly (readonly TerminalLine[])[]): Termi
   paragraphs.flatMap((lines) => (lines.length === 0 ? [] : ['', ...lines])).slice(1);
 
 /** The terminal folds what cannot be wrapped, such as a long command. */
-const countRows = (lines: readonly TerminalLine[], columns: number): number =>
+export const countRows = (lines: readonly TerminalLine[], columns: number): number =>
   lines
     .flatMap((line) => (typeof line === 'string' ? wrapLines([line], columns) : line.map(({ text }) => text).join('')))
     .reduce((sum, line) => sum + Math.max(1, Math.ceil(line.length / columns)), 0);
 
 function describeVerdict({ assessment, network }: Overview): Required<Span> {
   const text = formatVerdict(assessment) + (network === undefined ? '' : formatGenesisNeeds(network));
-  if (assessment.needsAttention) return { text, style: 'red' };
+  return { text, style: getVerdictStyle(assessment) };
+}
 
-  const isAllWell = assessment.state === 'ok' && assessment.nodes.every(({ isConfirmed }) => isConfirmed);
-  return { text, style: isAllWell ? 'green' : 'yellow' };
+export function getVerdictStyle({ needsAttention, state, nodes }: Assessment): 'red' | 'yellow' | 'green' {
+  if (needsAttention) return 'red';
+  return state === 'ok' && nodes.every(({ isConfirmed }) => isConfirmed) ? 'green' : 'yellow';
 }
 
 function formatFooter({ assessment, network, render }: Overview): string[] {

@@ -5,17 +5,28 @@ import { readStackConfig, type StackConfig } from '#aws/deployment/stack-config.
 import { writeFileAtomically } from '#io/system/replace-file.ts';
 import { findStateFolders, writeInStateFolder } from '#local/state/state-folder.ts';
 
-/** Fetches the config that a stack has published into the state folder. Resolves to the file's path. */
-export async function fetchStackConfig(
+export interface FetchedConfig {
+  readonly file: string;
+  readonly account: string | undefined;
+  readonly region: string | undefined;
+}
+
+/** Fetches the config that a stack has published into the state folder. */
+export async function fetchStack(
   name: string,
   { cwd, env }: { readonly cwd: string; readonly env: Readonly<Record<string, string | undefined>> },
-): Promise<string> {
+): Promise<FetchedConfig> {
   const stack = await readStackConfig(name);
   const folder = findStateFolders(cwd, 'stacks', env).current;
   const file = join(folder, `${stack.stackId.split('/').slice(1).join('-')}.yaml`);
   await writeInStateFolder(folder, () => writeConfig(file, stack));
-  return file;
+  const [region, account] = stack.stackId.split(':').slice(3);
+  return { file, account, region };
 }
+
+/** The same, for a caller that needs only the file’s path. */
+export const fetchStackConfig = async (...args: Parameters<typeof fetchStack>): Promise<string> =>
+  (await fetchStack(...args)).file;
 
 /** Fetches it again into that file. */
 export async function refreshStackConfig(name: string, file: string): Promise<StackConfig> {

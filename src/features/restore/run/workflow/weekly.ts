@@ -1,5 +1,6 @@
 import { isRecoveredByWorkflow } from '#config/aws/recovery.ts';
 import { getRunbookPath } from '#core/alarms/alarms.ts';
+import { describeOrigin } from '#core/checks/messages.ts';
 import { adviseOnDryRun, describeDryRunResult, isDryRunDue, isNewFailure } from '#core/restore/weekly-dry-run.ts';
 import type { nextWeeklyDryRun } from '#core/restore/workflow.ts';
 import { buildNotification } from '#core/restore/workflow-notification.ts';
@@ -53,6 +54,7 @@ async function runIfDue(ctx: Context, node: string): Promise<Output | undefined>
     remedy,
     adviseOnDryRun(ctx.formatCommand(['restore', 'run', '--node', node, '--dry-run', '--workflow'])),
     `Runbook: ${getRunbookPath('DRY_RUN_FAILED')}`,
+    ...(ctx.config.aws === undefined ? [] : [describeOrigin(ctx.config.aws)]),
   ]);
   return { after: node, notification };
 }
