@@ -5,6 +5,7 @@ import { MESSAGE_SERVICES, type RouteNeeds } from '#core/aws/vpc-routes.ts';
 import { type AwsTarget, addStackOutput } from '../app/aws-target.ts';
 import { checkRequiredParts, markPartAdded, type RequiredPart } from '../app/own-app.ts';
 import { addRemarks, type Remark } from '../app/remarks.ts';
+import { omitUnknownRegion } from '../app/unknown-region.ts';
 import { formatVpcEndpoints, listCaptureVpcEndpoints } from '../network/private-network.ts';
 import { PublishedConfig } from '../operator/published-config.ts';
 import type { Settings } from '../props.ts';
@@ -49,7 +50,7 @@ export class GroupBackup extends LedgerBackup {
   constructor(scope: Construct, id: string, props: GroupBackupProps) {
     super(scope, id, props, props.aws);
     setRefusalPolicy(this, props.hasAdoptedVault === true ? DURING_RECOVERY : props.refusals);
-    addRemarks(this, props.remarks ?? []);
+    addRemarks(this, omitUnknownRegion(this, props.remarks ?? []));
     markPartAdded(this.storage, `group-${props.group ?? 1}`);
     if (props.requiredParts !== undefined) checkRequiredParts(this, this.storage, props.requiredParts);
     this.#addEndpointOutputs(props);
