@@ -133,14 +133,21 @@ function createBlockList(family: 'ipv4' | 'ipv6', subnets: readonly string[]): B
 
 /** IANA special-purpose address registries (RFC 6890 and its successors). */
 const LOOPBACK4 = createBlockList('ipv4', ['127.0.0.0/8']);
-const PRIVATE4 = createBlockList('ipv4', ['10.0.0.0/8', '172.16.0.0/12', '192.168.0.0/16', '100.64.0.0/10']);
+/** The last two are no private ranges by RFC 1918, but VPCs use them for the pods of EKS. */
+const PRIVATE4 = createBlockList('ipv4', [
+  '10.0.0.0/8',
+  '172.16.0.0/12',
+  '192.168.0.0/16',
+  '100.64.0.0/10',
+  '198.19.0.0/16',
+]);
 const FORBIDDEN4 = createBlockList('ipv4', [
   '0.0.0.0/8',
   '169.254.0.0/16',
   '192.0.0.0/24',
   '192.0.2.0/24',
   '192.88.99.0/24',
-  '198.18.0.0/15',
+  '198.18.0.0/16',
   '198.51.100.0/24',
   '203.0.113.0/24',
   '224.0.0.0/3',
