@@ -18,6 +18,7 @@ import {
 } from '#core/snapshots/rds.ts';
 import {
   addOwnerTags,
+  addStackTags,
   buildSnapshotTags,
   formatRdsAddress,
   isLedgerholdTag,
@@ -25,6 +26,7 @@ import {
   SnapshotKind,
   SnapshotReference,
   SourceSettings,
+  TAG,
 } from '#core/snapshots/snapshots.ts';
 import type { Vault } from '#core/vault.ts';
 import { sha256 } from '#io/crypto/digest.ts';
@@ -105,7 +107,7 @@ async function createSnapshot(
   { kind, id, source, tags, settings }: Handle,
   { rds, ownerTags }: RdsDeps,
 ): Promise<void> {
-  const Tags = toRdsTags(addOwnerTags(tags, { ...ownerTags, ...settings.tags }));
+  const Tags = toRdsTags(addOwnerTags(tags, addStackTags({ ...ownerTags, ...settings.tags }, tags[TAG.network])));
   try {
     await callRds(source, () =>
       kind === 'cluster'

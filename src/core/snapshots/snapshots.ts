@@ -124,6 +124,13 @@ const MAX_TAGS = 49;
 /** The characters that RDS accepts in tags. CloudFormation accepts more. */
 const TAG_TEXT = /^[\p{L}\p{Z}\p{N}_.:/=+@-]*$/u;
 
+/** Adds the tags that the stack's resources have, so that one filter finds both. The owner's come first, and keep their values. */
+export const addStackTags = (owners: Readonly<Record<string, string>>, network = ''): Record<string, string> => ({
+  ...owners,
+  network: owners['network'] ?? network,
+  'managed-by': owners['managed-by'] ?? 'ledgerhold',
+});
+
 /**
  * Adds the owner's tags, such as those for cost allocation, to ours. Leaves out any that RDS would refuse or has no room
  * for, because a tag must never cost a backup.

@@ -28,6 +28,10 @@ const order: CaptureOrder = {
   predecessors: [{ component: 'app' as CaptureOrder['component'], end: Sha256.parse('a'.repeat(64)) }],
 };
 const ID = buildSnapshotId(order, sha256);
+const STACK_TAGS = [
+  { Key: 'network', Value: order.network },
+  { Key: 'managed-by', Value: 'ledgerhold' },
+];
 const TAGS = Object.entries(buildSnapshotTags(order, order.predecessors)).map(([Key, Value]) => ({ Key, Value }));
 
 let time: number;
@@ -87,7 +91,7 @@ describe('an RDS snapshot', () => {
   test('an RDS snapshot is requested with its name and tags, awaited, and recorded in the vault', async () => {
     const captured = await taken();
     expect(created()).toMatchObject([
-      { params: { DBSnapshotIdentifier: ID, DBInstanceIdentifier: 'ledger', Tags: TAGS } },
+      { params: { DBSnapshotIdentifier: ID, DBInstanceIdentifier: 'ledger', Tags: [...TAGS, ...STACK_TAGS] } },
     ]);
     const key = `${order.prefix}participant.snapshot.json`;
     const reference = await readDocument(vault, key, SnapshotReference);
