@@ -12,7 +12,8 @@ const SELF_HOST_REMEDY =
 
 export const OUTSIDE_PARTS = {
   chain: {
-    remedy: 'Run a node on another machine and name it under `peers`, or store the data folder with `state`.',
+    remedy:
+      'Run a node on another machine and name it under `peers`. If your own machine takes the backups, and not AWS, you can instead store the data folder with `state`.',
     mayLag: true,
   },
   'off-chain-items': {

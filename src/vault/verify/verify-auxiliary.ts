@@ -71,7 +71,7 @@ export async function verifyPublicKeys(vault: Vault, trust: Trust, signers: Read
   return found;
 }
 
-/** Returns notes if a successor of a given key signs the newest manifests, or if a signer's key is not trusted. */
+/** Returns notes if a key that was not given has signed a newest manifest, or if a signer's key is not trusted. */
 export function listSignerNotes(
   signers: ReadonlySet<string>,
   newestManifestSigners: ReadonlySet<string>,
@@ -80,11 +80,12 @@ export function listSignerNotes(
 ): Finding[] {
   const given = new Set(publicKeys.map(toFingerprint));
   const noteKey = (code: string, key: string, text: string) => createNote(code, getPublicKeyObjectKey(key), text);
-  const successors = [...newestManifestSigners].filter((key) => trust.has(key) && !given.has(key));
+  // The keys of a rotation endorse each other, so this may be the earlier one.
+  const endorsed = [...newestManifestSigners].filter((key) => trust.has(key) && !given.has(key));
   const unknown = trust.size === 0 ? [] : [...signers].filter((key) => !trust.has(key));
   return [
-    ...successors.map((key) =>
-      noteKey('SIGNER_SUCCEEDED', key, `${key} signs now: a key that you gave endorses it as its successor`),
+    ...endorsed.map((key) =>
+      noteKey('SIGNER_SUCCEEDED', key, `${key} has signed a node’s newest backup, and a key that you gave endorses it`),
     ),
     ...unknown.map((key) =>
       noteKey(SIGNER_UNTRUSTED, key, `no key that you gave endorses ${key}. ${UNKNOWN_SIGNER_REMEDY}`),

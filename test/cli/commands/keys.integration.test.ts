@@ -56,6 +56,14 @@ async function keysIn(file: string): Promise<Keys> {
 }
 
 describe('keys rotate', () => {
+  test('until the next backup, the new public key does not call the old key its successor', async () => {
+    const { json } = await cli('keys', 'rotate');
+    const { findings } = await prove(await readFile(String(json()['publicKey']), 'utf8'));
+
+    const text = `${await old.signer.fingerprint()} has signed a node’s newest backup, and a key that you gave endorses it`;
+    expect(findings).toMatchObject([{ code: 'SIGNER_SUCCEEDED', text }]);
+  });
+
   test('after `keys rotate`, backups verify with either the old or the new public key', async () => {
     const { exit, json } = await cli('keys', 'rotate');
     expect({ exit, ...json() }).toMatchObject({ exit: 0, code: 'ENDORSED', signing: 'keyFile: "signing-key-2.pem"' });
