@@ -59,7 +59,7 @@ describeWithEmulator('ministack', 'a copy beside the example app', (python) =>
     beforeAll(async () => {
       emulator = await startMinistack(python, { enforced: true, postgres: await findPostgres() });
       example = await ExampleApp.deploy(emulator);
-      securityGroup = await example.findResource('EC2::SecurityGroup', /./);
+      securityGroup = await example.findResource('EC2::SecurityGroup', /^Backup/);
       await query(example.connect('participant'), `CREATE TABLE public.invoices AS SELECT 'deleted later' AS note`);
       expect(await example.runOnCall('backup')).toMatchObject({ ok: true });
       await query(example.connect('participant'), 'DELETE FROM public.invoices');

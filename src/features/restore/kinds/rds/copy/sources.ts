@@ -155,7 +155,13 @@ export async function buildCopyTarget(
   };
   const { openRestoreNeeds } = await import('#aws/snapshots/open.ts');
   const { facts, describeGroup } = await openRestoreNeeds(region, kind, id);
+  const liveGroups = facts?.settings.securityGroups ?? snapshot.settings.securityGroups;
   for (const group of securityGroups) {
+    if (liveGroups.includes(group))
+      throw new UsageError(
+        `${group} is a security group of the live database ${id}, so the node could connect to the copy`,
+        'Name a security group that admits only the machine from which you will read the copy.',
+      );
     if ((await describeGroup('securityGroups', group)).exists === false)
       throw new UsageError(`${region} has no security group ${group}`, `Name one in the VPC of ${id}.`);
   }
