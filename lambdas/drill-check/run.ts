@@ -6,6 +6,7 @@ import { hasKind } from '#core/kinds/kinds.ts';
 import { RDS } from '#core/kinds/rds.ts';
 import { formatSetId, toInstant } from '#core/names.ts';
 import type { Clock, Signer } from '#core/ports.ts';
+import { describeLoading, isLazilyLoaded, RESTORE_SNAPSHOTS_STEP, STORAGE_MARKS } from '#core/restore/lazy-loading.ts';
 import type { RdsTarget, SnapshotCopies } from '#core/restore/rds.ts';
 import { buildDrillRecord, CHECK_POSITIONS_STEP, getOpenFilesStepName } from '#core/sets/drill.ts';
 import type { InputOf, OutputOf } from '#core/step.ts';
@@ -96,15 +97,13 @@ async function runRestoreChecks(
   const { vault, clock, place, copies } = ports;
   if (requireDecidingStep(steps.all).outcome !== 'passed') return;
   if (failure.Error !== '')
-    return steps.run('load', RESTORE_STEP, new Date(began), async () => classifyRestoreError(failure));
+    return steps.run('load', RESTORE_SNAPSHOTS_STEP, new Date(began), async () => classifyRestoreError(failure));
   const protocol = ports.lookupProtocol(set.manifest.value.protocol);
   const targets = await loadDrillTargets(vault, node, seq, place);
   const read: RestoredDatabaseReading[] = [];
   if (targets.length > 0) {
     const requestedAt = (await findEarliestRestoreRequestTime(targets, copies)) ?? new Date(began);
-    await steps.run('load', RESTORE_STEP, requestedAt, async () =>
-      buildPassedResult(targets.map(({ snapshot }) => snapshot.id)),
-    );
+    await steps.run('load', RESTORE_SNAPSHOTS_STEP, requestedAt, () => describeRestored(targets, copies));
     const since = clock.now();
     const reading = readCopies(set, targets, ports);
     await reading.catch((error: unknown) => {
@@ -153,7 +152,19 @@ function toFileCheckStep({ component, drillOpen, failure }: OpenedComponent) {
   return { isLeft: outcome === 'unopened', step };
 }
 
-const RESTORE_STEP = 'restore the snapshots';
+async function describeRestored(
+  targets: readonly RdsTarget[],
+  copies: DrillCheckPorts['copies'],
+): Promise<DrillStepResult> {
+  const { text } = buildPassedResult(targets.map(({ snapshot }) => snapshot.id));
+  const cold = targets.filter(({ snapshot }) => isLazilyLoaded(snapshot));
+  const states = await Promise.all(
+    cold.map(async (each) => describeLoading(each.snapshot.component, await copies.find(each))),
+  );
+  const data = cold.length > 0 ? STORAGE_MARKS.cold : STORAGE_MARKS.loaded;
+  return { outcome: 'passed', text: [text, ...states].join('; '), data };
+}
+
 const buildPassedResult = (names: readonly string[]): DrillStepResult => ({
   outcome: 'passed',
   text: names.join(', '),

@@ -5,7 +5,7 @@ import { RdsUnavailable } from '#core/snapshots/rds.ts';
 import { VaultUnavailable } from '#core/vault.ts';
 import { describeTestError } from '#vault/sets/test-outcome.ts';
 
-export type DrillStepResult = Pick<DrillRecord['steps'][number], 'outcome' | 'text' | 'error'>;
+export type DrillStepResult = Pick<DrillRecord['steps'][number], 'outcome' | 'text' | 'error' | 'data'>;
 
 /** These errors are rethrown, so that the state machine retries the step. */
 const TRANSIENT_ERRORS = [KmsUnavailable, RdsUnavailable, VaultUnavailable];

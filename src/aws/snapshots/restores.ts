@@ -1,6 +1,7 @@
 import {
   CopyDBSnapshotCommand,
   CreateDBInstanceCommand,
+  type DBInstance,
   ModifyDBClusterCommand,
   ModifyDBInstanceCommand,
   type RDSClient,
@@ -65,16 +66,33 @@ async function findRestoredInstance(client: RDSClient, beside: string): Promise<
     createdAt: found.InstanceCreateTime,
     members: [],
     maxStorageGibibytes: found.MaxAllocatedStorage,
+    loadedPercent: findLoadedPercent(found),
     ...(host !== undefined && port !== undefined && { endpoint: { host, port } }),
   };
 }
+
+function findLoadedPercent(instance: DBInstance): number | undefined {
+  const volumes = [instance, ...(instance.AdditionalStorageVolumes ?? [])];
+  const loading = volumes.filter(({ StorageOperationStatus }) => StorageOperationStatus === 'Initializing');
+  return findLeast(loading.map(({ StorageOperationPercentProgress }) => StorageOperationPercentProgress));
+}
+
+const findLeast = (values: readonly (number | undefined)[]): number | undefined =>
+  values.filter((value) => value !== undefined).sort((a, b) => a - b)[0];
 
 async function findRestoredCluster(client: RDSClient, beside: string): Promise<FoundCopy | undefined> {
   const found = await fetchCluster(client, beside);
   if (found === undefined) return undefined;
   const members: FoundCopy['members'][number][] = [];
+  const percentages: (number | undefined)[] = [];
   for (const { DBInstanceIdentifier: id = '', IsClusterWriter } of found.DBClusterMembers ?? []) {
-    const { status = 'renaming', resourceId, instanceClass } = (await findRestoredInstance(client, id)) ?? {};
+    const {
+      status = 'renaming',
+      resourceId,
+      instanceClass,
+      loadedPercent,
+    } = (await findRestoredInstance(client, id)) ?? {};
+    percentages.push(loadedPercent);
     members[IsClusterWriter === true ? 'unshift' : 'push']({ id, status, resourceId, instanceClass });
   }
   const { Endpoint: host, Port: port } = found;
@@ -87,6 +105,7 @@ async function findRestoredCluster(client: RDSClient, beside: string): Promise<F
     tags: toTagRecord(found.TagList),
     createdAt: found.ClusterCreateTime,
     members,
+    loadedPercent: findLeast(percentages),
     ...(host !== undefined && port !== undefined && { endpoint: { host, port } }),
   };
 }

@@ -16,6 +16,7 @@ export const Notice = z.object({
     'WALLET_PARTY_UNKNOWN',
     'WALLET_NOT_RECOVERED',
     'SPOOL_OFF',
+    'STORAGE_LOADING',
   ]),
   node: z.string(),
   message: z.string(),

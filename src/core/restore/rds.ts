@@ -33,6 +33,8 @@ export interface FoundCopy {
   readonly createdAt?: Date | undefined;
   /** The limit of an instance's storage autoscaling; undefined if that is off. */
   readonly maxStorageGibibytes?: number | undefined;
+  /** How much of its storage is loaded from the snapshot; of a cluster, the least. Only while RDS reports it. */
+  readonly loadedPercent?: number | undefined;
   /** The instances of a cluster, the writer first. An Aurora cluster without one cannot be reached. */
   readonly members: readonly (Pick<FoundCopy, 'status' | 'resourceId' | 'instanceClass'> & { readonly id: string })[];
 }
@@ -80,7 +82,7 @@ export type CopyStep =
   /** The cluster is available, but has no instance. */
   | { readonly next: 'add-instance' }
   | { readonly next: 'wait'; readonly status: string }
-  | { readonly next: 'done'; readonly endpoint: RdsEndpoint }
+  | ({ readonly next: 'done'; readonly endpoint: RdsEndpoint } & Pick<FoundCopy, 'loadedPercent'>)
   /** The planned name belongs to an instance or cluster that this plan did not create. */
   | { readonly next: 'taken' }
   | { readonly next: 'failed'; readonly status: string };
@@ -109,7 +111,7 @@ export function getNextRdsRestoreStep(
   if (isAuroraClusterTarget(target) && found.members.length === 0) return { next: 'add-instance' };
   return found.endpoint === undefined
     ? { next: 'wait', status: 'available, without an endpoint yet' }
-    : { next: 'done', endpoint: found.endpoint };
+    : { next: 'done', endpoint: found.endpoint, loadedPercent: found.loadedPercent };
 }
 
 /** Whether a snapshot has the tags from its reference. */

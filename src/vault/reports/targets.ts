@@ -9,6 +9,7 @@ import {
   type Row,
   type RowParts,
 } from '#core/reports/report.ts';
+import { COLD_TEST_CAVEAT, hasRunOnColdStorage } from '#core/restore/lazy-loading.ts';
 import { DrillRecord } from '#core/sets/drill.ts';
 import { formatSeconds } from '#core/time/format-seconds.ts';
 import { getDrillsPrefix } from '../layout/layout.ts';
@@ -83,10 +84,13 @@ async function judgeRecoveryTime(facts: ReportFacts, { node }: ReportedNode, lim
   if (slowest === undefined) return { result: 'unknown', text: `No restore test has measured it. ${objective}` };
   const { set, endedAt, rtoMilliseconds } = slowest.value;
   const which = inPeriod.length > 0 ? 'The slowest test of the period' : 'The last test before the period';
+  const isCold = counted.some(({ value }) => hasRunOnColdStorage(value));
+  const withinLimit = isCold ? 'unknown' : 'met';
+  const took = `took ${formatSeconds(rtoMilliseconds / 1000)}.${isCold ? ` ${COLD_TEST_CAVEAT}` : ''}`;
   return {
-    result: rtoMilliseconds <= limitSeconds * 1000 ? 'met' : 'not-met',
+    result: rtoMilliseconds <= limitSeconds * 1000 ? withinLimit : 'not-met',
     basis: trust.size > 0 ? 'verified' : 'unknown',
-    text: `${which}, of ${set} on ${formatTime(endedAt)}, took ${formatSeconds(rtoMilliseconds / 1000)}. ${objective}`,
+    text: `${which}, of ${set} on ${formatTime(endedAt)}, ${took} ${objective}`,
     figures: { recoverySeconds: rtoMilliseconds / 1000, objectiveSeconds: limitSeconds },
     evidence: [slowest],
   };

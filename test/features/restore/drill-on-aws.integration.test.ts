@@ -92,9 +92,11 @@ test.each([
   const printed = await runCli(['drill'], { cwd: folder });
   expect(printed.exit).toBe(exit);
   if (outcome === 'passed') expect(printed.stdout).toContain('on AWS');
+  expect(printed.stdout.includes('pg_prewarm')).toBe(outcome === 'passed');
   fake.executions.clear();
   const { json } = await runCli(['drill', '--json'], { cwd: folder });
   expect(json()).toMatchObject({ code: `DRILL_${outcome.toUpperCase()}`, set: 'toy-1/1', outcome });
+  expect(json()['isStorageCold'] === true).toBe(outcome === 'passed');
 });
 
 test('`--start` is refused for a restore test on AWS, where it would have no effect', async () => {

@@ -57,6 +57,19 @@ describe('a restore test on AWS', () => {
     expect(record?.rtoMilliseconds).toBeLessThan(2_000_000);
   });
 
+  test('a restore test on AWS records how far RDS has loaded an instance, and nothing about Aurora', async () => {
+    fixture.here.onCall(() => {
+      for (const { shape } of fixture.here.state.instances.values())
+        Object.assign(shape, { StorageOperationStatus: 'Initializing', StorageOperationPercentProgress: 12 });
+      return undefined;
+    });
+    await fixture.drill();
+
+    const { text, data } = (await fixture.newest())?.steps[1] ?? {};
+    expect(text?.split('; ').slice(1)).toEqual(['app is slow until its storage is loaded, of which RDS has done 12 %']);
+    expect(data).toBe('cold-storage');
+  });
+
   test('a restore test on AWS fails if the restored databases are inconsistent with each other', async () => {
     Object.assign(fixture.heights, { app: 9 });
     await fixture.drill();

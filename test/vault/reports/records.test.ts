@@ -87,6 +87,18 @@ test.each([
   expect(findControl(await fixture.report(withNode({ objectives })), 'objectives')?.result).toBe(result);
 });
 
+test.each([
+  [{ name: 'restore the snapshots', data: 'cold-storage' }, 300, 'unknown'],
+  [{ name: 'restore the snapshots' }, 300, 'unknown'],
+  [{ name: 'restore the snapshots', data: 'loaded-storage' }, 300, 'met'],
+  [{ name: 'restore participant', data: 'cold-storage' }, 100, 'not-met'],
+])('after a test of 200 s with the step %j, a recovery time of %i s is %s', async (step, recoveryTime, result) => {
+  const fixture = await createDay();
+  await fixture.testRestore(22, { steps: [{ ...step, milliseconds: 200_000, outcome: 'passed', text: '' }] });
+  const report = await fixture.report(withNode({ objectives: { recoveryTime } }));
+  expect(findControl(report, 'objectives')?.result).toBe(result);
+});
+
 test('a recovery time that no test has measured is unknown', async () => {
   const report = await (await createDay()).report(withNode({ objectives: { recoveryTime: 60 } }));
   expect(findControl(report, 'objectives')?.result).toBe('unknown');

@@ -48,5 +48,12 @@ async function runCopy(cli: CliContext, flags: CopyFlags): Promise<CommandResult
   const request = { ...flags, securityGroups: flags.securityGroup ?? [], seconds: flags.for };
   const result = await copyBackup(await loadRestoreVaultContext(cli, flags), request);
   const code = result.copy === null ? 'NO_COPY_NEEDED' : 'COPIED';
-  return { exit: 0, code, data: result, schema: RestoreCopyJson, text: formatCopy(result), isDocument: true };
+  return {
+    exit: 0,
+    code,
+    data: result,
+    schema: RestoreCopyJson,
+    text: formatCopy(result, cli.renderAdvice),
+    isDocument: true,
+  };
 }

@@ -1,5 +1,6 @@
+import { HOW_TO_WARM, isLazilyLoaded } from '#core/restore/lazy-loading.ts';
 import { findLatestRestorePoint } from '#core/restore/points.ts';
-import { type CopyStep, takesOldNames } from '#core/restore/rds.ts';
+import { type CopyStep, listRdsTargets, takesOldNames } from '#core/restore/rds.ts';
 import type { RdsPreviewed, RdsRestored, RdsUndone } from '#features/restore/contracts/results.ts';
 import { describeFailedClientQueries } from '#features/restore/kinds/rds/old-clients.ts';
 import type { RenderAdvice } from '../../command.ts';
@@ -39,6 +40,7 @@ export function renderRestoredRds(result: RdsRestored, render: RenderAdvice): st
   const { status, plan, copies, positionsUnknown, databases, isRecorded, undoCommand, removeCommand } = result;
   const { node, set, deployment, loses, after, partOf } = plan;
   const to = findLatestRestorePoint(plan);
+  const isCold = listRdsTargets(plan).some(([, { snapshot }]) => isLazilyLoaded(snapshot));
   const checkLines =
     positionsUnknown.length === 0
       ? ['The restored databases satisfy the ledger’s consistency rules.']
@@ -59,6 +61,7 @@ export function renderRestoredRds(result: RdsRestored, render: RenderAdvice): st
     ),
     isRecorded ? 'Backups of the old ones are refused.' : 'Backups of the old ones are not blocked: keep them stopped.',
     ...DEPLOY_LINES[takesOldNames(plan) ? 'none' : result.deploy].map(render),
+    ...(isCold ? [render(`They are slow until RDS has loaded their storage. ${HOW_TO_WARM}`)] : []),
     ...formatBulletSectionIfAny('Settings that did not come back:', result.dropped),
     ...formatBulletSectionIfAny('It loses:', loses),
     ...(partOf === undefined

@@ -1,13 +1,16 @@
 import { formatIsoSeconds } from '#core/names.ts';
+import { describeLoading, HOW_TO_WARM } from '#core/restore/lazy-loading.ts';
 import { quoteShellArg } from '#core/text/shell-quote.ts';
 import type { CopyResult } from '#features/restore/kinds/rds/copy/copy.ts';
 import type { CreatedCopy } from '#features/restore/kinds/rds/copy/create.ts';
 import type { OpenCopies } from '#features/status/network/copies.ts';
+import type { RenderAdvice } from '../../command.ts';
 
 const formatTime = (instant: string): string => formatIsoSeconds(Date.parse(instant));
 
-export function formatCopy({ set, copy, dumps }: CopyResult): string[] {
-  const lines = copy === null ? [`No copy was created, because ${set} has no database in RDS.`] : formatCreated(copy);
+export function formatCopy({ set, copy, dumps }: CopyResult, render: RenderAdvice): string[] {
+  const lines =
+    copy === null ? [`No copy was created, because ${set} has no database in RDS.`] : formatCreated(copy, render);
   if (dumps.length === 0) return lines;
 
   return [
@@ -18,7 +21,13 @@ export function formatCopy({ set, copy, dumps }: CopyResult): string[] {
   ];
 }
 
-function formatCreated({ name, recoveryPoint, until, secret, region, databases, remove }: CreatedCopy): string[] {
+function formatCreated(
+  { name, recoveryPoint, until, secret, region, databases, remove }: CreatedCopy,
+  render: RenderAdvice,
+): string[] {
+  const loading = databases.flatMap(({ id, coldStorage }) =>
+    coldStorage ? `${describeLoading(id, coldStorage)}.` : [],
+  );
   const readSecret = `aws secretsmanager get-secret-value --region ${region} --secret-id ${secret}`;
   return [
     `The copy ${name} is ready, with the data of ${formatTime(recoveryPoint)}.`,
@@ -29,6 +38,7 @@ function formatCreated({ name, recoveryPoint, until, secret, region, databases, 
       const login = `-U ${quoteShellArg(user)} -d ${quoteShellArg(database)}`;
       return `  psql -h ${host} -p ${port} ${login}  # ${components.join(', ')}`;
     }),
+    ...(loading.length === 0 ? [] : [...loading, render(HOW_TO_WARM)]),
     `The stack deletes it within an hour after ${formatTime(until)}. To delete it now: ${remove}`,
   ];
 }

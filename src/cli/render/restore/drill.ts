@@ -1,4 +1,5 @@
 import { getRunbookPath } from '#core/alarms/alarms.ts';
+import { COLD_TEST_CAVEAT, HOW_TO_WARM, hasRunOnColdStorage, STORAGE_MARKS } from '#core/restore/lazy-loading.ts';
 import { describeComparison } from '#core/sets/comparison.ts';
 import {
   CHECK_POSITIONS_STEP,
@@ -9,7 +10,7 @@ import {
 } from '#core/sets/drill.ts';
 import { getStepLabel, getStepText, ORDERING_STEP } from '#core/sets/drill-step-labels.ts';
 import type { DrillReport } from '#features/restore/drill/run-drill.ts';
-import type { DrillResult } from '#features/restore/shared/drill-steps.ts';
+import type { DrillResult, DrillStep } from '#features/restore/shared/drill-steps.ts';
 import { formatMilliseconds, formatTable } from '#features/shared/format.ts';
 import type { RenderAdvice } from '../../command.ts';
 
@@ -28,7 +29,7 @@ const OMISSIONS: Readonly<Record<string, string>> = {
   'stored-genesis': 'The genesis did not come from the vault.',
 };
 
-/** Unless `isVerbose`, a test that passed shows only the wait for a block, and its last step if that is not the routine check of positions. */
+/** Unless `isVerbose`, a test that passed shows only the wait for a block, a restore on cold storage, and its last step if that is not the routine check of positions. */
 export function formatDrillReport(
   { result, record, unrecorded, execution, isOlder }: DrillReport,
   isVerbose: boolean,
@@ -41,7 +42,8 @@ export function formatDrillReport(
   const unopened = listUnopenedComponents(result);
   const isComplete = isVerbose || outcome !== 'passed';
   const last = steps.slice(-1).filter(({ name }) => name !== CHECK_POSITIONS_STEP);
-  const shown = isComplete ? steps : steps.filter((step) => step.name === ORDERING_STEP || last.includes(step));
+  const isNotable = ({ name, data }: DrillStep) => name === ORDERING_STEP || data === STORAGE_MARKS.cold;
+  const shown = isComplete ? steps : steps.filter((step) => isNotable(step) || last.includes(step));
   const compared = findComparison(result);
   const matches = compared && describeComparison(compared);
   const saved =
@@ -68,6 +70,7 @@ export function formatDrillReport(
       ? ['It is an older backup, so this does not replace a test of the newest one.']
       : []),
     outcome === 'passed' ? `${formatRecoveryTime(rtoMilliseconds, where)} ${saved}` : saved,
+    ...(hasRunOnColdStorage(result) ? [render(`${COLD_TEST_CAVEAT} ${HOW_TO_WARM}`)] : []),
   ];
 }
 

@@ -2,6 +2,7 @@ import { getObjectives } from '#config/reports/objectives.ts';
 import { getIntervalSeconds } from '#config/sets/every.ts';
 import { assignNodes, type CheckFinding, toOkFinding, toWarnFinding } from '#core/checks/results.ts';
 import type { NodeObjectives } from '#core/reports/report.ts';
+import { hasRunOnColdStorage } from '#core/restore/lazy-loading.ts';
 import { formatSeconds } from '#core/time/format-seconds.ts';
 import { mapNodes } from '#vault/access/concurrency.ts';
 import { resolveTrustedKeys } from '#vault/logs/trust.ts';
@@ -48,11 +49,17 @@ async function checkRecoveryTime(ctx: CheckContext, node: string, limitSeconds: 
       `Run \`ledgerhold restore test --node ${node}\`.`,
     );
   const text = `the recovery of ${test.set} took ${formatSeconds(test.rtoMilliseconds / 1000)} in a test; ${objective}`;
-  return test.rtoMilliseconds <= limitSeconds * 1000
-    ? toOkFinding(text)
-    : toWarnFinding(
-        'RECOVERY_OBJECTIVE_UNMET',
-        text,
-        'Choose a faster kind of backup (docs/kinds.md), or raise `objectives.recoveryTime`.',
-      );
+  if (test.rtoMilliseconds > limitSeconds * 1000)
+    return toWarnFinding(
+      'RECOVERY_OBJECTIVE_UNMET',
+      text,
+      'Choose a faster kind of backup (docs/kinds.md), or raise `objectives.recoveryTime`.',
+    );
+  if (!hasRunOnColdStorage(test)) return toOkFinding(text);
+
+  return toWarnFinding(
+    'RECOVERY_TIME_UNPROVEN',
+    `${text}, but the test did not wait until RDS had loaded the storage`,
+    'Measure how long a copy takes to warm, and add that time: docs/rds-recovery-cases.md#if-a-restored-database-is-slow',
+  );
 }

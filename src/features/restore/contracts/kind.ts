@@ -12,7 +12,7 @@ import type { PreparedNode } from '../../shared/nodes.ts';
 import type { RecoveredNode } from '../deployment/node.ts';
 import type { RdsOptions } from '../kinds/rds/choices.ts';
 import type { LogSource } from './logs.ts';
-import type { Inspect, PlannedSet, RunCondition, RunState, Step, StepSource } from './recovery.ts';
+import type { Inspect, PlannedSet, Recovery, RunCondition, RunState, Step, StepSource } from './recovery.ts';
 import type { ApplyResult } from './results.ts';
 import type { KindTest, SetTest } from './set-test.ts';
 import type { RestoreTarget, SetJob } from './target.ts';
@@ -85,6 +85,7 @@ export interface KindSteps {
   /** Resolves when the restored databases of this running node can be backed up. */
   readonly beforeBackup?: (run: RunState, node: string) => Promise<void>;
   readonly after?: readonly string[];
+  readonly listFindings?: Recovery['listFindings'];
 }
 
 /** How one kind of backup comes back. Each operation picks the kind's own components, and may find none. */

@@ -1,4 +1,5 @@
 import * as z from 'zod';
+import { hasRunOnColdStorage } from '#core/restore/lazy-loading.ts';
 import { Comparison } from '#core/sets/comparison.ts';
 import { Coverage, DrillRecord, findComparison, splitCoverage } from '#core/sets/drill.ts';
 import type { Json } from '../../shared/json.ts';
@@ -10,6 +11,8 @@ export const DrillJson = DrillRecord.omit({ format: true, network: true, node: t
   compared: Comparison.optional(),
   /** The node had a newer backup, so this test neither raises nor ends DRILL_FAILED and DRILL_OVERDUE. */
   isOlder: z.literal(true).optional(),
+  /** `rtoMilliseconds` does not include the time until RDS has loaded the restored storage. */
+  isStorageCold: z.literal(true).optional(),
   record: z.string().nullable(),
   unrecorded: z.string().optional(),
   execution: z.string().optional(),
@@ -31,6 +34,7 @@ export const toDrillJson = ({
   ...splitCoverage(result.steps),
   compared: findComparison(result),
   rtoMilliseconds: result.rtoMilliseconds,
+  ...(hasRunOnColdStorage(result) && { isStorageCold: true }),
   startedAt: result.startedAt,
   endedAt: result.endedAt,
   ...(isOlder && { isOlder }),

@@ -30,6 +30,8 @@ export interface StepFacts extends Pick<DrillStep, 'kind' | 'data'> {
 export interface StepResult<T> {
   readonly value: T;
   readonly text: string;
+  /** Unlike that of `StepFacts`, it is recorded only if the step passes. */
+  readonly data?: string | undefined;
 }
 
 /** The runner appends each step that it has run to `steps`. */
@@ -39,7 +41,11 @@ export function createTimedStepRunner(steps: DrillStep[], { elapsed, onStep, sig
     signal?.throwIfAborted();
     onStep?.({ name, began: true });
     const since = began ?? elapsed();
-    const recordStepOutcome = (outcome: DrillStep['outcome'], text: string, error?: string) => {
+    const recordStepOutcome = (
+      outcome: DrillStep['outcome'],
+      text: string,
+      more: Pick<DrillStep, 'error' | 'data'>,
+    ) => {
       const step = {
         name,
         milliseconds: Math.round(elapsed() - since),
@@ -47,21 +53,21 @@ export function createTimedStepRunner(steps: DrillStep[], { elapsed, onStep, sig
         text,
         kind,
         ...about,
-        ...(error && { error }),
+        ...more,
       };
       steps.push(step);
       onStep?.(step);
     };
     try {
-      const { value, text } = await work();
-      recordStepOutcome('passed', text);
+      const { value, text, data } = await work();
+      recordStepOutcome('passed', text, data === undefined ? {} : { data });
       return value;
     } catch (error) {
       signal?.throwIfAborted();
       // A missing decryption key says nothing about the set.
       if (!(error instanceof LedgerholdError) || error instanceof IdentityNeeded) throw error;
       const { outcome, text } = describeTestError(error);
-      recordStepOutcome(outcome, text, error.name);
+      recordStepOutcome(outcome, text, { error: error.name });
       return undefined;
     }
   };

@@ -98,7 +98,7 @@ export async function buildDatabaseRecovery(source: StepSource, plan: DatabasePl
     cleanUp,
     probedSets: nodes.flatMap((node) => (node.config?.probe === undefined ? [] : node.sets.map((set) => set.plan))),
     listSettled,
-    listFindings: combineFindings(needs),
+    listFindings: combineFindings([...needs, ...kinds]),
   };
 }
 

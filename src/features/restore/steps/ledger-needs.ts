@@ -44,9 +44,9 @@ export const addReadinessSteps = (backupSteps: readonly Step[], needs: readonly 
 ];
 
 export const combineFindings =
-  (needs: readonly LedgerNeeds[]): NonNullable<Recovery['listFindings']> =>
+  (sources: readonly { readonly listFindings?: Recovery['listFindings'] }[]): NonNullable<Recovery['listFindings']> =>
   async (run) =>
-    mergeFindings(await mapConcurrent(needs, (each) => each.listFindings(run)));
+    mergeFindings(await mapConcurrent(sources, async (each) => (await each.listFindings?.(run)) ?? { notices: [] }));
 
 const NO_GROUPS: GroupSteps = { compare: [], surroundStart: (start) => start, amend: (step) => step, after: [] };
 

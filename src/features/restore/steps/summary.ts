@@ -1,6 +1,7 @@
 import { readOrElse } from '#core/errors.ts';
 import { formatIsoSeconds } from '#core/names.ts';
 import { type DatabasePlan } from '#core/restore/database-plan.ts';
+import { COLD_TEST_CAVEAT, hasRunOnColdStorage } from '#core/restore/lazy-loading.ts';
 import { type ChosenPart, listRestoredDatabases, listRestoredParts } from '#core/restore/network-plan.ts';
 import { listPlannedPeerHelp } from '#core/restore/peer-help.ts';
 import { listRdsTargets } from '#core/restore/rds.ts';
@@ -171,7 +172,8 @@ async function describeNode({ ctx, vault }: StepSource, { name, parts, sets }: R
   const tested = await readManifest(vault, name, Number(drill.set.split('/')[1]));
   const testedBytes = await sumDatabaseBytes(vault, tested?.value.components ?? []);
   const growth = bytes > 0 && testedBytes > 0 ? bytes / testedBytes : 1;
-  return `${expect((growth * drill.rtoMilliseconds) / 1000)}, by the restore test of ${drill.endedAt.slice(0, 10)}.`;
+  const caveat = hasRunOnColdStorage(drill) ? ` ${COLD_TEST_CAVEAT}` : '';
+  return `${expect((growth * drill.rtoMilliseconds) / 1000)}, by the restore test of ${drill.endedAt.slice(0, 10)}.${caveat}`;
 }
 
 /** 0 if no receipt has noted a size. */

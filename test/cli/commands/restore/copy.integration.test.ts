@@ -77,6 +77,23 @@ describe('`restore copy`', () => {
     expect((await createCopy(stack, '--for', '2 days')).name).not.toBe(copy.name);
   });
 
+  test('shows how far RDS has loaded each instance, and says how to warm it', async () => {
+    await using stack = await startCopyStack();
+    stack.rds.onCall(() => {
+      for (const [id, { shape }] of stack.rds.state.instances) {
+        const StorageOperationStatus = id.includes('participant') ? 'Initializing' : 'Optimizing';
+        Object.assign(shape, { StorageOperationStatus, StorageOperationPercentProgress: 0 });
+      }
+      return undefined;
+    });
+
+    const { stdout, stderr } = await stack.cli(...COPY);
+
+    expect(stderr).toMatch(/participant: \S+ is available, with 0 % of its storage loaded/);
+    expect(stdout).toMatch(/participant is slow until its storage is loaded, of which RDS has done 0 %.*pg_prewarm/s);
+    expect(stdout).toMatch(/app can be slow until its storage is loaded, for which RDS reports no progress/);
+  });
+
   test('restores every database to exactly the given time', async () => {
     await using stack = await startCopyStack();
     const at = `${new Date(stack.now().getTime() - HOUR / 2).toISOString().slice(0, 19)}Z`;
@@ -87,6 +104,15 @@ describe('`restore copy`', () => {
     expect(restores.map((each) => each['SourceDBInstanceIdentifier']).sort()).toEqual(['apps', 'ledger']);
     expect(restores.map((each) => Date.parse(each['RestoreTime'] as string))).toEqual([Date.parse(at), Date.parse(at)]);
     expect(await stack.json(...COPY, '--at', 'latest')).toMatchObject({ code: 'COPIED' });
+  });
+
+  test('refuses a security group that a live database has now, and creates nothing', async () => {
+    await using stack = await startCopyStack();
+    stack.rds.addInstance('apps', { VpcSecurityGroups: [{ VpcSecurityGroupId: 'sg-a0d1' }] });
+
+    const message = expect.stringContaining('sg-a0d1 is a security group of the live database apps');
+    expect(await stack.json(...COPY)).toMatchObject({ error: { name: 'UsageError', message } });
+    expect([stack.listDatabases(), await listCopiesInStatus(stack)]).toEqual([PRODUCTION, []]);
   });
 
   test('refuses a bad request before it creates or records anything', async () => {

@@ -276,7 +276,7 @@ async function runCopyStep(
       await copies.addInstance(target, tags);
       return `adding an instance to ${beside}`;
     case 'done':
-      return `${beside} is available`;
+      return `${beside} is available${step.loadedPercent === undefined ? '' : `, with ${step.loadedPercent} % of its storage loaded`}`;
     default:
       return `${beside} is ${'status' in step ? step.status : step.next}`;
   }

@@ -23,6 +23,7 @@ import { requireStillDone } from '../../shared/conditions.ts';
 import { PlanOutdated } from '../../shared/errors.ts';
 import { findRdsComponent } from './choices.ts';
 import { waitForFirstBackups } from './first-backup.ts';
+import { listLoadingNotices } from './loading.ts';
 import { swapRdsNames } from './names.ts';
 import { assertNoWriters, hasWriters, listWriters, queryClientsOfReplacedInstances } from './old-clients.ts';
 import { type Copy, requireNoOldCopy } from './old-copy.ts';
@@ -53,6 +54,7 @@ export async function buildRdsSteps(recovering: Recovering): Promise<KindSteps> 
     switch: all.flatMap((each) => each.switch ?? []),
     ready: all.flatMap((each) => each.ready ?? []),
     backup: all.flatMap((each) => each.backup ?? []),
+    listFindings: () => listLoadingNotices(sets),
     beforeBackup: ({ ctx }, node) =>
       waitForFirstBackups(
         ctx,

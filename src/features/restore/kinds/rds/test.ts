@@ -12,6 +12,7 @@ import {
 import { CopyBusy } from '#core/drills/ports.ts';
 import { getErrorMessage, LedgerholdError } from '#core/errors.ts';
 import { ComponentName } from '#core/names.ts';
+import { describeLoading, isLazilyLoaded, STORAGE_MARKS } from '#core/restore/lazy-loading.ts';
 import { mapSettingsToRegion } from '#core/restore/other-region.ts';
 import type { RestorePlan } from '#core/restore/plan.ts';
 import type { RdsTarget } from '#core/restore/rds.ts';
@@ -63,7 +64,11 @@ export async function prepareCopiesTest(test: SetTest, second: SecondAccount): P
     const [found] = await retryWhileBusy(ctx, () =>
       readRestoredComponents(reader, target, [{ ...part, database }], set.protocol),
     );
-    return { value: found && requireReading(found), text: `from ${target.snapshot.id}` };
+    const result = { value: found && requireReading(found), text: `from ${target.snapshot.id}` };
+    if (!isLazilyLoaded(target.snapshot)) return result;
+
+    const loading = describeLoading('it', await ports.copies.find(target));
+    return { ...result, text: `${result.text}; ${loading}`, data: STORAGE_MARKS.cold };
   };
   return { restore: (part) => runStep(`restore ${part.component}`, () => read(part), { kind: 'load' }) };
 }

@@ -10,6 +10,7 @@ import {
   getCopyPrefix,
   hasCopyExpired,
 } from '#core/restore/database-copy.ts';
+import { isLazilyLoaded } from '#core/restore/lazy-loading.ts';
 import type { RdsTarget, SnapshotCopies } from '#core/restore/rds.ts';
 import { addOwnerTags, SnapshotKind } from '#core/snapshots/snapshots.ts';
 import { getSetRecoveryPoint } from '#features/restore/shared/planned-set.ts';
@@ -53,6 +54,8 @@ export const CreatedCopyJson = z.strictObject({
       user: z.string().optional(),
       /** The database that RDS has created with the server. */
       database: z.string().optional(),
+      /** Set if it is slow until RDS has loaded its storage. `loadedPercent` is absent if RDS reports no progress. */
+      coldStorage: z.strictObject({ loadedPercent: z.number().optional() }).optional(),
     }),
   ),
   /** The command that removes the copy. */
@@ -98,13 +101,14 @@ export async function createDatabaseCopy(
 
   const rds = (await import('#aws/snapshots/open.ts')).openSnapshotRestorer(region);
   await restoreDatabases(ctx, { copy, isRecorded: earlier !== undefined, targets, tags, stack, rds });
+  const coldIds = targets.flatMap(([, { beside, snapshot }]) => (isLazilyLoaded(snapshot) ? beside : []));
   return {
     name: copy.name,
     recoveryPoint: copy.pointInTime ?? getSetRecoveryPoint(set),
     until: copy.until,
     secret: copy.name,
     region,
-    databases: await Promise.all(copy.databases.map((database) => describeDatabase(copy, database, rds))),
+    databases: await Promise.all(copy.databases.map((database) => describeDatabase(copy, database, rds, coldIds))),
     remove: formatRemoveCommand(ctx, copy),
   };
 }
@@ -247,8 +251,10 @@ async function describeDatabase(
   { name }: UnsignedCopy,
   database: DatabaseCopy['databases'][number],
   rds: SnapshotCopies,
+  coldIds: readonly string[],
 ): Promise<CreatedCopy['databases'][number]> {
   const found = await rds.find({ beside: database.id, snapshot: database });
   if (found?.endpoint === undefined) throw new CopyEnded(name, 'was removed');
-  return { ...database, ...found.endpoint, user: found.masterUser, database: found.initialDatabase };
+  const coldStorage = coldIds.includes(database.id) ? { loadedPercent: found.loadedPercent } : undefined;
+  return { ...database, ...found.endpoint, user: found.masterUser, database: found.initialDatabase, coldStorage };
 }
