@@ -117,6 +117,15 @@ describeWithPrograms(['helm', 'kubernetes-validate', 'promtool'], 'the chart', (
     expect(render([])).not.toMatch(/Token":true|Role/);
   });
 
+  test('`rbac.scale` covers a node that is a StatefulSet, and then no Deployment', () => {
+    const kubernetes = { namespace: 'sv', deployments: ['statefulset/participant'], postgres: ['postgres'] };
+    const rendered = renderChart({ config: { nodes: [{ deployment: { kubernetes } }] }, rbac: { scale: true } });
+    const role = JSON.stringify(findResource(rendered, 'Role'));
+
+    expect(role).toContain('"resourceNames":["postgres","participant"],"resources":["statefulsets/scale"]');
+    expect(role).not.toContain('deployments');
+  });
+
   test.each(['# volume:', 'volume:'])(
     'the Helm chart’s example values for Splice give a valid config, with or without volumes ("%s")',
     async (volume) => {
