@@ -521,14 +521,10 @@ describe('with the construct’s grants and the stack’s name', () => {
     expect(await runAs(role, command)).toEqual({ exit, denials: [] });
   });
 
-  test('with the `read` grant, `status` succeeds although it may not invoke a node’s functions', async () => {
+  test('with the `read` grant, `status` succeeds and asks the probe, but not the function that stops a node', async () => {
     const { exit, denials } = await runAs('read', 'status');
 
-    expect([exit, ...denials.toSorted()]).toEqual([
-      0,
-      expect.stringMatching(/lambda:InvokeFunction .*_Eks_probed$/),
-      expect.stringMatching(/lambda:InvokeFunction .*_Probe_probed$/),
-    ]);
+    expect([exit, ...denials.toSorted()]).toEqual([0, expect.stringMatching(/lambda:InvokeFunction .*_Eks_probed$/)]);
   });
 
   test('the CDK construct’s `hold` and `maintenance` grants allow their commands', () => {
