@@ -1,6 +1,7 @@
 import type { DeploymentSteps } from '#core/restore/plan.ts';
 import type { FactQuery, Facts } from '#core/sets/facts.ts';
 import type { OutsidePart } from '#core/sets/ledger-copies.ts';
+import type { Manifest } from '#core/sets/manifest.ts';
 import type { Invariant, Reading } from '#core/sets/positions.ts';
 
 /** One kind of component that a ledger's nodes have, such as a participant's database, and how it is captured. */
@@ -59,6 +60,11 @@ export interface Wait {
   readProgress(facts: Facts): readonly { readonly source: string; readonly value: string }[];
 }
 
+export interface Problem {
+  readonly text: string;
+  readonly remedy: string;
+}
+
 /**
  * How a ledger is captured, verified and restored. `order` and the invariants in `laws` refer to components by role.
  * A component's role is its name, unless the config gives it a `role`.
@@ -82,6 +88,10 @@ export interface Protocol extends ProtocolOrdering {
   readonly contents?: Readonly<Record<string, ContentReader>>;
   /** Pairs of roles that must have the same identity. */
   readonly sameIdentity: readonly (readonly [string, string])[];
+  /** Why the identities in `exporting` would not bring back the keys that the node had at its `newest` backup. */
+  readonly findOutdatedIdentities?: (newest: Manifest, exporting: Manifest) => Problem | undefined;
+  /** Why the network would refuse a node that is restored from `backup`, as the newest backups of its sources show. */
+  readonly findRefusal?: (backup: Manifest, sources: readonly Manifest[]) => Problem | undefined;
   /** By name of a numeric fact, such as a key count: whether its change since the last set means that data was lost. */
   readonly losses?: Readonly<Record<string, (now: number, before: number) => boolean>>;
   /** The parts of a node that no backup holds, by their names in the config's `acceptLoss`. */

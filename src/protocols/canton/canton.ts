@@ -7,6 +7,7 @@ import { findHealthProblem } from './health.ts';
 import { cantonOrdering } from './ordering.ts';
 import { NODE_TABLE, OFFSETS_QUERY, SEQUENCER_HEIGHT, SEQUENCER_INSTANCES } from './positions.ts';
 import { createPositionReader } from './read.ts';
+import { findRefusal } from './refusals.ts';
 import { LEDGER_RELATION_QUERIES, RECORD_TIME_QUERY, readRecordTime, SEQUENCER_RELATION_QUERIES } from './relations.ts';
 import { mediatorReader, ordererReader, participantReader, sequencerReader } from './roles.ts';
 import { SEQUENCED_EVENT_QUERIES } from './synchronizers.ts';
@@ -99,6 +100,7 @@ export const canton: Protocol = {
   },
   contents: VOLUME_CONTENTS,
   sameIdentity: [],
+  findRefusal,
   restore: {
     maxAgeDays: 30,
     maxAgeReason:

@@ -4,14 +4,16 @@ import { buildInventoryNotes, type CantonInventory } from '#core/rotation/invent
 import type { KeyChange } from '#core/rotation/key-log.ts';
 import { buildKeyNotes, type NodeKeys } from '#core/rotation/node-keys.ts';
 import type { FactQuery, Facts } from '#core/sets/facts.ts';
-import { PositionUnclear, requireInteger, requireSingleRow, requireTableRows, requireText } from '../shared/tables.ts';
+import { PositionUnclear, requireSingleRow, requireTableRows, requireText } from '../shared/tables.ts';
 import { buildKeyLog } from './announced-keys.ts';
 import { queryInstallationNotes } from './installation.ts';
+import { queryKeyHistoryNotes } from './key-history.ts';
 import { KEY_QUERIES, readPrivateKeyIds } from './keys.ts';
 import { queryActiveSequencers } from './orderer/active-sequencers.ts';
 import { buildRestartNotes, queryRestartState } from './orderer/state.ts';
 import { NODE_TABLE, readNodeId } from './positions.ts';
 import { queryPruningNotes } from './pruning.ts';
+import { queryMemberNotes } from './refusals.ts';
 import { readUnlessPositionUnclear } from './relations.ts';
 import {
   buildSchemaNotes,
@@ -22,19 +24,22 @@ import {
   VERSION_QUERIES,
 } from './schema.ts';
 import { buildSynchronizerNote, querySynchronizers } from './synchronizers.ts';
+import {
+  decodeBytea,
+  findStoreName,
+  isAccepted,
+  isSynchronizerStore,
+  OWN_STORE,
+  OWNER_TO_KEY,
+  queryStores,
+  TOPOLOGY,
+} from './topology.ts';
 import { queryUpgradeWindowNote } from './upgrade-window.ts';
 
 const PACKAGES = 'par_daml_packages';
 const PACKAGE_NAMES = 'par_daml_packages_names';
 const DARS = 'par_dars';
-const STRINGS = 'common_static_strings';
-const TOPOLOGY = 'common_topology_transactions';
 
-/** The `source` of the strings that name topology stores, and the name of the store with the node's own changes. */
-const TOPOLOGY_STORE = '3';
-const OWN_STORE = 'Authorized';
-/** The `transaction_type` of an `OwnerToKeyMapping`. */
-const OWNER_TO_KEY = '4';
 /** As many digits as Canton's console and log show of an id. */
 const PACKAGE_ID_LENGTH = 12;
 
@@ -63,6 +68,8 @@ export async function queryInventoryNotes(query: QueryFacts): Promise<Record<str
   return {
     ...buildKeyNotes({ keys, kmsKeys }),
     ...buildInventoryNotes(inventory),
+    ...(await queryKeyHistoryNotes(query)),
+    ...(await queryMemberNotes(query)),
     ...buildSchemaNotes(readSchema(await query(SCHEMA_QUERIES))),
     ...(await queryPruningNotes(query)),
     ...(await queryInstallationNotes(query)),
@@ -103,14 +110,11 @@ async function queryKeySerials(facts: Facts, query: QueryFacts): Promise<CantonI
   // These versions make a key change in its synchronizer's store, which a restored node gets back as it catches up.
   if (isCanton37OrLater(readSchemaVersion(facts))) return {};
   const node = requireSingleRow(facts, NODE_TABLE);
-  const strings = await query([{ table: STRINGS, columns: ['id', 'string'], where: { source: [TOPOLOGY_STORE] } }]);
-  const stores = new Map(
-    requireTableRows(strings, STRINGS).map((row) => [requireInteger(row, STRINGS, 'id'), row['string']]),
-  );
-  if (stores.size === 0) return {};
+  const stores = await queryStores(query);
+  if (stores.length === 0) return {};
   // These are the leading columns of an index. The table has every party of the network.
   const where = {
-    store_id: [...stores.keys()],
+    store_id: stores.flatMap(({ id }) => id ?? []),
     transaction_type: [OWNER_TO_KEY],
     namespace: [requireText(node, NODE_TABLE, 'namespace')],
     identifier: [requireText(node, NODE_TABLE, 'identifier')],
@@ -119,14 +123,13 @@ async function queryKeySerials(facts: Facts, query: QueryFacts): Promise<CantonI
   const found = await query([
     { table: TOPOLOGY, columns: ['store_id', 'rejection_reason'], max: 'serial_counter', where },
   ]);
-  const accepted = requireTableRows(found, TOPOLOGY).filter((row) => row['rejection_reason'] === null);
+  const accepted = requireTableRows(found, TOPOLOGY).filter(isAccepted);
   const findSerial = (matches: (store: string) => boolean) => {
-    const rows = accepted.filter((row) => matches(stores.get(requireInteger(row, TOPOLOGY, 'store_id')) ?? ''));
+    const rows = accepted.filter((row) => matches(findStoreName(row, stores) ?? ''));
     return rows.length === 0 ? undefined : Math.max(...rows.map((row) => Number(row['serial_counter'])));
   };
   const keySerial = findSerial((store) => store === OWN_STORE);
-  // The store of a synchronizer is named after its id.
-  const confirmedKeySerial = findSerial((store) => store.includes('::'));
+  const confirmedKeySerial = findSerial(isSynchronizerStore);
 
   const newest = Math.max(keySerial ?? 0, confirmedKeySerial ?? 0);
   const keyLog = newest > 1 ? await queryKeyLog(query, where, newest).catch(ignoreError(PositionUnclear)) : undefined;
@@ -142,9 +145,7 @@ async function queryKeyLog(query: QueryFacts, ofNode: FactQuery['where'], newest
   const found = await query([{ table: TOPOLOGY, columns, where: { ...ofNode, serial_counter: serials } }]);
 
   const transactions = requireTableRows(found, TOPOLOGY)
-    .filter((row) => row['rejection_reason'] === null)
-    .map(
-      (row) => [Number(row['serial_counter']), Buffer.from(row['instance']?.slice('\\x'.length) ?? '', 'hex')] as const,
-    );
+    .filter(isAccepted)
+    .map((row) => [Number(row['serial_counter']), decodeBytea(row, 'instance')] as const);
   return buildKeyLog(new Map(transactions));
 }

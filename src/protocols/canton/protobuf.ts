@@ -34,6 +34,18 @@ export function unwrapVersionedMessage(bytes: Buffer): Buffer | undefined {
 export const listNestedFields = (message: Buffer, path: readonly number[]): Buffer[] =>
   path.reduce((messages, number) => messages.flatMap((each) => listBytesFields(each, number)), [message]);
 
+/** Undefined if the message lacks the field, or is damaged. */
+export const findUint32Field = (message: Buffer, fieldNumber: number): number | undefined =>
+  tryOrUndefined(() => {
+    const reader = new BinaryReader(message);
+    while (reader.pos < reader.len) {
+      const [number, type] = reader.tag();
+      if (number === fieldNumber && type === WireType.Varint) return reader.uint32();
+      reader.skip(type, number);
+    }
+    return undefined;
+  });
+
 /** Empty if the message is damaged. */
 const listBytesFields = (message: Buffer, fieldNumber: number): Buffer[] =>
   tryOrUndefined(() => Array.from(readBytesFields(message, fieldNumber))) ?? [];

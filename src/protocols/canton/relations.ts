@@ -29,10 +29,14 @@ export const LEDGER_RELATION_QUERIES: readonly FactQuery[] = [
   { table: 'store_descriptors', as: ONE_DESCRIPTOR, columns: [], max: 'descriptor' },
 ];
 
-export const SEQUENCER_RELATION_QUERIES: readonly FactQuery[] = [
-  { table: 'sequencer_lower_bound', columns: ['ts'] },
+export const MEMBER_QUERIES: readonly FactQuery[] = [
   { table: MEMBERS, columns: ['member', 'enabled'] },
   { table: MEMBERS, as: MEMBER_STATUS, columns: ['member', 'status', 'registered_ts'] },
+];
+
+export const SEQUENCER_RELATION_QUERIES: readonly FactQuery[] = [
+  { table: 'sequencer_lower_bound', columns: ['ts'] },
+  ...MEMBER_QUERIES,
 ];
 
 /** A reading is stored in every receipt and in an annotation of at most 256 kB. A member id takes about 100 bytes. */
@@ -109,6 +113,17 @@ function readEnabledMembers(facts: Facts): string[] {
     // A member that is still onboarding is not registered, and has read nothing.
     requireTableRows(facts, MEMBER_STATUS).filter((row) => row['status'] !== DISABLED && row['registered_ts'] !== null);
   return rows.map((row) => requireText(row, MEMBERS, 'member')).toSorted();
+}
+
+/** Reads the answers to `MEMBER_QUERIES`. Undefined if they list no member, as for any node but a sequencer. */
+export function listDisabledMembers(facts: Facts): string[] | undefined {
+  const [rows = []] = [MEMBERS, MEMBER_STATUS]
+    .map((name) => readUnlessPositionUnclear(() => requireTableRows(facts, name)))
+    .filter((each) => each !== undefined);
+  if (rows.length === 0) return undefined;
+
+  const disabled = rows.filter(({ enabled, status }) => enabled === 'f' || enabled === 'false' || status === DISABLED);
+  return disabled.flatMap(({ member }) => member ?? []);
 }
 
 export function readUnlessPositionUnclear<T>(read: () => T): T | undefined {

@@ -1,5 +1,5 @@
 /** Canton 3.5 has the schemas 5.x, 3.6 has 6.x, and so on. */
-export const NEWEST_KNOWN = { major: 7, canton: '3.7' } as const;
+export const NEWEST_KNOWN = { major: 8, canton: '3.8' } as const;
 export const CANTON_3_7 = '7.0';
 
 export const COMMITMENTS_CHECK = 'ACS commitments';
@@ -21,6 +21,8 @@ const PROTOCOL_36: Versions = { since: '6.8' };
 const PERIOD = 'synchronizer_idx participant_id to_inclusive';
 const OLD_PERIOD = 'synchronizer_idx counter_participant to_inclusive matching_state';
 const TOPOLOGY = 'store_id transaction_type namespace identifier serial_counter is_proposal rejection_reason';
+
+const KEY_HISTORY = `${TOPOLOGY} id sequenced valid_from valid_until instance tx_hash operation`;
 
 const ROWS: [check: string, roles: string[], table: string, columns: string, versions?: Versions][] = [
   ['schema version', SCHEMA_ROLES, 'flyway_schema_history', 'version'],
@@ -55,6 +57,9 @@ const ROWS: [check: string, roles: string[], table: string, columns: string, ver
   ['keys', NODES, 'common_kms_metadata_store', 'fingerprint kms_key_id'],
   ['key changes', NODES, 'common_static_strings', 'id string source', UNTIL_3_6],
   ['key changes', NODES, 'common_topology_transactions', TOPOLOGY, UNTIL_3_6],
+  // Without these, `status` and `splice recover` judge by a node's private keys, so no role needs them.
+  ['present keys', [], 'common_static_strings', 'id string source'],
+  ['present keys', [], 'common_topology_transactions', KEY_HISTORY],
   ['packages', PARTICIPANT, 'par_daml_packages', 'package_id name version'],
   ['packages', PARTICIPANT, 'par_dars', 'main_package_id name version'],
   ['users', PARTICIPANT, 'lapi_users', 'user_id'],

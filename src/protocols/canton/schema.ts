@@ -16,6 +16,7 @@ const isAtLeast = (version: string | undefined, least: string): boolean =>
 
 export const isNewerThanKnown = (version?: string): boolean => isAtLeast(version, String(NEWEST_KNOWN.major + 1));
 export const isCanton37OrLater = (version?: string): boolean => isAtLeast(version, CANTON_3_7);
+export const isCanton38OrLater = (version?: string): boolean => isAtLeast(version, '8.0');
 
 /** What is read from this version, or from any if it is not known. */
 export const listSchemaReads = (version: string | undefined): SchemaRead[] =>

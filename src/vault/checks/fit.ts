@@ -57,7 +57,12 @@ export async function createSourceComparison(
     },
     1,
   );
+  const sourceBackups = sources.flatMap(({ newest }) => newest.status.manifest ?? []);
   return (candidate) => {
+    const { manifest } = candidate.status;
+    const refusal = manifest && ports.lookupProtocol(manifest.protocol).findRefusal?.(manifest, sourceBackups);
+    if (refusal) return { cause: 'conflict', text: `${candidate.id}: ${refusal.text}`, remedy: refusal.remedy };
+
     const own = toParts(node, [candidate], ownLog);
     const parts = [...own, ...sourceParts.flat()];
     const links = buildReaderSourceLinks(parts, invariants).filter(

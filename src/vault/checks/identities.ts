@@ -32,6 +32,12 @@ function covers(earlier: SetStatus | undefined, { components, facts }: Manifest)
   return participants.length > 0 && participants.every(isSame);
 }
 
+function listOutdated({ lookupProtocol }: VaultCheckPorts, newest: Manifest, exporting: Manifest): CheckFinding[] {
+  const problem = lookupProtocol(newest.protocol).findOutdatedIdentities?.(newest, exporting);
+  if (problem === undefined) return [];
+  return [{ ...toWarnFinding('PRESENT_KEYS_MISSING', problem.text, problem.remedy), alarm: 'IDENTITIES_MISSING' }];
+}
+
 export const identitiesCheck: VaultCheck = {
   id: 'backup-identities',
   title: 'identities in the backup',
@@ -39,12 +45,15 @@ export const identitiesCheck: VaultCheck = {
   run: async (node, inspector): Promise<CheckFinding[]> => {
     const { id, set } = (await inspector.readBackups(node)).newest ?? {};
     const identities = set?.manifest && getIdentitiesState(set.manifest);
-    if (set?.manifest === undefined || identities?.state !== 'missing') return [];
+    if (set?.manifest === undefined || identities === undefined || identities.state === 'kept-elsewhere') return [];
+    if (identities.state === 'held') return listOutdated(inspector, set.manifest, set.manifest);
     const { error = '', why = '', remedy = '', lastIn } = identities;
     const text = `${id} was stored without the node’s identities: ${why}`;
     const earlier = await readLastWithIdentities(inspector, set.manifest);
     const isDamaged = earlier !== undefined && listDamage(await inspector.readEvidence(node), earlier).length > 0;
     if (!isDamaged && covers(earlier, set.manifest)) {
+      const outdated = earlier?.manifest ? listOutdated(inspector, set.manifest, earlier.manifest) : [];
+      if (outdated.length > 0) return outdated;
       const { components, facts } = set.manifest;
       if (!components.some(({ component }) => getSetKeyFingerprints(facts, component))) {
         const unknown = `${lastIn} has the identities of ${node.name}, but no backup could read whether its keys have changed since`;

@@ -53,6 +53,7 @@ const formatBackupRemedy = (node: string): string =>
 
 /** A new run mends neither a chain's history nor a fork. */
 function formatRejectionRemedy({ name, kind }: CheckedNode, rejection: Rejection | undefined): string {
+  if (rejection?.remedy !== undefined) return rejection.remedy;
   if (rejection?.cause === 'genesis') return adviseOnRefusedGenesis(name);
   if (kind === 'chain' && rejection?.cause === 'damaged') return VERIFY_REMEDY;
   if (rejection?.cause === 'archived')

@@ -179,4 +179,6 @@ export interface Rejection {
   readonly takenAt?: Date | undefined;
   /** For a conflict: the source has pruned what the backup needs to catch up. */
   readonly isPruned?: boolean;
+  /** For a conflict that the ledger has found. */
+  readonly remedy?: string;
 }

@@ -28,11 +28,28 @@ export const schemaCheck: VaultCheck = {
       .map(({ component, role }) => [component, { role, notes: getNotes(component) }] as const);
     const current = new Map([...noted, ...((await node.readNotes?.()) ?? [])]);
     const findings = [...current].flatMap(([component, found]) => toFindings(`${node.name}/${component}`, found));
-    return [...findings, ...((await node.listUnread?.('notes')) ?? [])];
+    return [...listNewerSchemas(node.name, current), ...findings, ...((await node.listUnread?.('notes')) ?? [])];
   },
 };
 
-const REMEDY = 'Backups continue. Upgrade Ledgerhold to a release that supports this version of Canton.';
+const REMEDY = 'Backups continue. Upgrade Ledgerhold when a release supports this version of Canton.';
+
+/** One warning for all of a node's databases. */
+function listNewerSchemas(node: string, databases: ReadonlyMap<string, ComponentNotes>): CheckFinding[] {
+  const newer = [...databases.values()]
+    .map(({ role, notes }) => ({ role, schema: parseSchemaNotes(notes) }))
+    .filter(({ schema }) => isNewerThanKnown(schema.version));
+  if (newer.length === 0) return [];
+
+  const reads = newer.flatMap(({ role, schema }) => {
+    const unmade = findUnmadeChecks(schema, role);
+    return listSchemaReads(schema.version).filter(({ roles, check }) => roles.includes(role) && !unmade.has(check));
+  });
+  const versions = [...new Set(newer.map(({ schema }) => schema.version))].join(' and ');
+  const checks = [...new Set(reads.map(({ check }) => check))].join(', ');
+  const text = `${node}: its schema ${versions} is newer than this release knows (${NEWEST_KNOWN.major}.x, of Canton ${NEWEST_KNOWN.canton}), so these checks may miss a problem: ${checks}`;
+  return [toSkippedFinding('SCHEMA_UNSUPPORTED', text, REMEDY)];
+}
 
 function toFindings(id: string, { role, notes }: ComponentNotes): CheckFinding[] {
   const unread = notes[SCHEMA_NOTE.unread];
@@ -53,14 +70,7 @@ function toFindings(id: string, { role, notes }: ComponentNotes): CheckFinding[]
     // Their own check reports this.
     .filter(([check]) => check !== COMMITMENTS_CHECK)
     .map(([check, lacking]) => `${check} (the database has no ${lacking.join(', ')})`);
-  const findings = problems.length === 0 ? [] : [`${id}: these checks are not made: ${problems.join('; ')}`];
-  if (isNewerThanKnown(version)) {
-    const reads = listSchemaReads(version).filter(({ roles, check }) => roles.includes(role) && !unmade.has(check));
-    const checks = [...new Set(reads.map(({ check }) => check))].join(', ');
-    findings.unshift(
-      `${id}: its schema ${version} is newer than this release knows (${NEWEST_KNOWN.major}.x, of Canton ${NEWEST_KNOWN.canton}), so these checks may miss a problem: ${checks}`,
-    );
-  }
-  if (findings.length > 0) return findings.map((text) => toSkippedFinding('SCHEMA_UNSUPPORTED', text, REMEDY));
-  return version === undefined ? [] : [toOkFinding(`${id}: schema ${version}`)];
+  if (problems.length > 0)
+    return [toSkippedFinding('SCHEMA_UNSUPPORTED', `${id}: these checks are not made: ${problems.join('; ')}`, REMEDY)];
+  return version === undefined || isNewerThanKnown(version) ? [] : [toOkFinding(`${id}: schema ${version}`)];
 }

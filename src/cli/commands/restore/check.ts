@@ -5,7 +5,7 @@ import { isOwnPlan, loadOwnRestore } from '#features/restore/ledgers/own-restore
 import { resolveNamesOfPlan } from '#features/restore/plan/former-names.ts';
 import { RestoreCheckJson, toRestoreCheckJson } from '#features/restore/run/check-json.ts';
 import { checkRecoverySteps } from '#features/restore/run/check-steps.ts';
-import { fetchLastPlan } from '#features/restore/run/plans.ts';
+import { fetchLastPlan, findPlanFile } from '#features/restore/run/plans.ts';
 import type { CheckablePlan } from '#features/restore/shared/plan-file.ts';
 import { readPlanFile } from '#features/restore/shared/plan-file.ts';
 import { checkNodeWithoutPlan } from '#features/restore/steps/check-node.ts';
@@ -81,7 +81,9 @@ async function runRestoreCheck(
   }
   const digest = Sha256.safeParse(named).data;
   const file =
-    digest === undefined ? named : await fetchLastPlan(await loadRestoreContext(cli, access), digest, undefined);
+    digest === undefined
+      ? findPlanFile(createBaseContext(cli), named)
+      : await fetchLastPlan(await loadRestoreContext(cli, access), digest, undefined);
   const plan = await readPlanFile(createBaseContext(cli), file);
   if (isOwnPlan(plan)) {
     const ctx = await resolveNamesOfPlan(await loadRestoreVaultContext(cli, { vault: plan.vault }), plan);

@@ -6,6 +6,7 @@ import type { Recovery, RunnablePlan, Step, StepSource } from '../contracts/reco
 import { findSetNode } from '../deployment/node.ts';
 import { isOwnPlan, loadOwnRestore } from '../ledgers/own-restore.ts';
 import { toDatabasePlan } from '../shared/plan-file.ts';
+import { addWaitAdvice } from '../steps/closing.ts';
 import { buildDatabaseRecovery } from '../steps/databases.ts';
 import { withDependentUnits } from '../steps/dependents.ts';
 import { buildFailoverRecovery } from '../steps/failover.ts';
@@ -26,7 +27,8 @@ async function buildLedgerRecovery(
     const build = (await loadHooks(source.ctx.ledgers, 'restore', plan.protocol))?.buildRecovery;
     if (build !== undefined) return build(source, plan, file);
   }
-  return buildDatabaseRecovery(source, toDatabasePlan(plan, file, nodePlans));
+  const databases = toDatabasePlan(plan, file, nodePlans);
+  return buildDatabaseRecovery(source, { ...databases, advice: addWaitAdvice(source.ctx, databases) });
 }
 
 /** The directions before and after the data step, as a node's plan file has them. */

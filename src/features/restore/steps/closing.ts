@@ -18,9 +18,28 @@ const WAIT_CODE = 'WAIT_FOR_CATCH_UP';
 export function listWaitAdvice(ctx: VaultContext, { protocol, components }: RestorePlan, file: string): PlanNotice[] {
   const { waits = [] } = getProtocol(protocol).restore;
   if (!waits.some(({ role }) => components.some((each) => each.role === role))) return [];
+  return [buildWaitAdvice(ctx, file)];
+}
+
+function buildWaitAdvice(ctx: VaultContext, file: string): PlanNotice {
   const command = ctx.formatCommand(['restore', 'check', quoteShellPath(file), '--wait']);
-  const message = `\`${command}\` exits with code 0 when your apps may submit to the ledger again.`;
-  return [{ code: WAIT_CODE, message }];
+  return {
+    code: WAIT_CODE,
+    message: `\`${command}\` exits with code 0 when your apps may submit to the ledger again.`,
+  };
+}
+
+/** Gives the plan of a network or a failover the same item as that of one node. */
+export function addWaitAdvice(
+  ctx: VaultContext,
+  {
+    file,
+    waits = [],
+    advice = [],
+  }: { file: string; waits?: readonly unknown[] | undefined; advice?: readonly PlanNotice[] },
+): readonly PlanNotice[] {
+  if (waits.length === 0 || advice.some(({ code }) => code === WAIT_CODE)) return advice;
+  return [...advice, buildWaitAdvice(ctx, file)];
 }
 
 const findScope = ({ code }: PlanNotice, { protocol }: RecoveredNode) =>

@@ -14,9 +14,9 @@ import { findSourceByAddress } from '../failover/check.ts';
 import { getComponentConfig } from '../failover/successors.ts';
 import { PlanOutdated } from '../shared/errors.ts';
 import { resolveSourcesWithSuperuserLogin } from '../shared/sources.ts';
-import { describeWait } from '../shared/wording.ts';
 import { listConfiguredDatabasesWithInvariants } from '../survey/parts.ts';
 import { buildBackupSteps } from './backups.ts';
+import { addWaitAdvice, selectClosingItems } from './closing.ts';
 import { addLedgerNotes, addReadinessSteps, buildLedgerNeeds, combineFindings } from './ledger-needs.ts';
 import { describeUnseenMediators } from './moving.ts';
 import { buildCompareSteps, listPositionConditions } from './positions.ts';
@@ -54,6 +54,7 @@ export async function buildFailoverRecovery(source: StepSource, plan: FailoverPl
     action: 'person',
     directions: moves.map((why) => byHand('write the new address into the node’s own settings', why)),
   };
+  const closing = selectClosingItems(addWaitAdvice(ctx, { file, waits: plan.waits }), nodes, [...start, ...moving]);
   return {
     nodes: names,
     summary: [
@@ -77,11 +78,12 @@ export async function buildFailoverRecovery(source: StepSource, plan: FailoverPl
       ),
     ],
     after: [
-      ...(plan.waits ?? []).map(describeWait),
+      ...closing.after,
       ...(plan.after ?? []),
       ...describeUnseenMediators(nodes),
       'Give each new primary a standby. An old server may come back only as one, after pg_rewind or pg_basebackup.',
     ],
+    listSettled: closing.listSettled,
     listFindings: combineFindings(needs),
   };
 }

@@ -15,12 +15,21 @@ import { openLiveDatabases } from '#features/shared/databases/database-readers.t
 import type { PreparedNode } from '#features/shared/nodes.ts';
 import { getBackupSynchronizers } from '#protocols/canton/synchronizers.ts';
 import { describeSynchronizerUpgradeSinceSet } from '#protocols/canton/upgrades.ts';
+import { checkKeyDatabases } from './key-databases.ts';
 
 /** Compares the keys and packages of a running Canton node with its newest backup. No synchronizer has a copy of them. */
 export const changesCheck: LedgerCheck = {
   forEach: (node) => isReadLive(node) && comparesPositions(node),
   run: async (ctx) =>
-    (await Promise.all(ctx.nodes.flatMap((node) => [checkNode(ctx, node), checkSynchronizers(ctx, node)]))).flat(),
+    (
+      await Promise.all(
+        ctx.nodes.flatMap((node) => [
+          checkNode(ctx, node),
+          checkSynchronizers(ctx, node),
+          checkKeyDatabases(ctx, node),
+        ]),
+      )
+    ).flat(),
 };
 
 /** The node's own database shows an upgrade of its synchronizer, so this needs no Scan. */

@@ -21,22 +21,13 @@ import { isUninitializedNode, RECOGNITION_QUERIES, recognizeDatabase } from '#pr
 /** Names the databases on a Canton node's servers that no node of the config takes or ignores. */
 export async function checkOtherDatabases(ctx: CheckContext, prepared: PreparedNode): Promise<CheckFinding[]> {
   if (!isCantonLedger(prepared.protocol)) return [];
-  const others = ctx.config.nodes.filter(isSetNode).filter(({ name }) => name !== prepared.node.name);
-  const resolved = await Promise.allSettled(others.map((node) => ctx.prepareNode(node)));
-  const nodes = [prepared, ...resolved.flatMap((each) => (each.status === 'fulfilled' ? each.value : []))];
-  const known = nodes.flatMap(listKnownDatabases);
   const findings: CheckFinding[] = [];
-  for (const [server, [first]] of Map.groupBy(listKnownDatabases(prepared), (each) => each.server)) {
-    const source = prepared.databases.get(first?.component ?? '');
-    if (source === undefined) continue;
-    const listed = await withDatabaseServer(source, { environment: ctx.childEnv }, (each) => each.listDatabases());
-    const names = listed
-      .filter(mayNeedBackup)
-      .map(({ name }) => name)
-      .filter((name) => !known.some((each) => each.server === server && each.names.includes(name)));
+  for (const server of listServers(prepared)) {
+    const { source, component } = server;
+    const names = await listOtherDatabases(ctx, prepared, server);
     const ofOtherNodes = await listDatabasesOfOtherNodes(ctx, prepared, source, names);
     const warn = (some: readonly string[], what: string, remedy: string) => {
-      const text = `the server of ${prepared.node.name}/${first?.component} has ${what} that are not in the config: ${some.toSorted().join(', ')}`;
+      const text = `the server of ${prepared.node.name}/${component} has ${what} that are not in the config: ${some.toSorted().join(', ')}`;
       if (some.length > 0) findings.push(toWarnFinding('OTHER_DATABASES', text, remedy));
     };
     warn(
@@ -49,6 +40,37 @@ export async function checkOtherDatabases(ctx: CheckContext, prepared: PreparedN
     warn(ofOtherNodes, 'databases of other nodes', remedy);
   }
   return findings;
+}
+
+export interface NodeServer {
+  readonly address: string;
+  /** The node's first component on it, and that one's database. */
+  readonly component: string;
+  readonly source: PostgresSource;
+}
+
+export const listServers = (prepared: PreparedNode): NodeServer[] =>
+  [...Map.groupBy(listKnownDatabases(prepared), ({ server }) => server)].flatMap(([address, [first]]) => {
+    const source = first && prepared.databases.get(first.component);
+    return first && source ? { address, component: first.component, source } : [];
+  });
+
+/** The databases on a server that no node of the config takes or ignores. */
+export async function listOtherDatabases(
+  ctx: CheckContext,
+  prepared: PreparedNode,
+  { address, source }: NodeServer,
+): Promise<string[]> {
+  const others = ctx.config.nodes.filter(isSetNode).filter(({ name }) => name !== prepared.node.name);
+  const resolved = await Promise.allSettled(others.map((node) => ctx.prepareNode(node)));
+  const nodes = [prepared, ...resolved.flatMap((each) => (each.status === 'fulfilled' ? each.value : []))];
+  const known = nodes.flatMap(listKnownDatabases).flatMap(({ server, names }) => (server === address ? names : []));
+
+  const listed = await withDatabaseServer(source, { environment: ctx.childEnv }, (each) => each.listDatabases());
+  return listed
+    .filter(mayNeedBackup)
+    .map(({ name }) => name)
+    .filter((name) => !known.includes(name));
 }
 
 const OWN_NODE_OR_IGNORE =

@@ -6,6 +6,7 @@ import { mapConcurrent } from '#io/async/map-concurrent.ts';
 import { buildReadingSteps, listReadingNotices, noteAppOffsets } from './app-reading.ts';
 import { listParticipantApps, restoresParticipant } from './apps.ts';
 import { findEarlierSuspension } from './earlier-suspension.ts';
+import { checkPostgresVersion } from './postgres-version.ts';
 import {
   buildResumeSteps,
   buildSuspendSteps,
@@ -14,6 +15,7 @@ import {
   type PrunedParticipant,
 } from './pruning.ts';
 import { assessPruningWindow } from './pruning-window.ts';
+import { listRefusals } from './refusals.ts';
 
 /** What a Canton node needs besides its data. */
 export async function buildCantonNeeds(
@@ -67,10 +69,11 @@ export async function buildParticipantNeeds(
     });
   }
 
+  const postgres = await checkPostgresVersion(source, node);
   return {
-    facts: [],
+    facts: [...(await listRefusals(source, node, plan)), ...postgres.facts],
     notices,
-    version: [],
+    version: postgres.version,
     databases: [],
     noteRestored: async (run) => {
       await noteAppOffsets(run, node);

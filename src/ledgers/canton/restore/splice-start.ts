@@ -47,7 +47,7 @@ const UNNAMED_VARIABLE = /(?<!\s-[scCtonqmpPiuST])\s"?[$`]/;
 
 /** As `getopts` reads it: the last one counts, and it may follow flags, as in `-wm4`. */
 function parseOption(start: string, letter: string): string | undefined {
-  const pattern = new RegExp(String.raw`\s-[abwlBEM]*${letter}\s*(["']?)([^\s"';&|]*)`, 'g');
+  const pattern = new RegExp(String.raw`\s-[abgklwBEGM]*${letter}\s*(["']?)([^\s"';&|]*)`, 'g');
   return [...start.matchAll(pattern)].at(-1)?.[2] || undefined;
 }
 

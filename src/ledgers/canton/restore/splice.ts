@@ -38,8 +38,8 @@ export async function buildSpliceNeeds(
 
   const unversioned: LedgerNeeds = {
     ...needs,
-    facts: start.facts,
-    version: start.steps,
+    facts: [...start.facts, ...needs.facts],
+    version: [...start.steps, ...needs.version],
     notices: [
       ...needs.notices,
       ...(restoresParticipant(node) ? [buildPaymentNotice(node), buildWalletNotice(node)] : []),
@@ -59,9 +59,12 @@ export async function buildSpliceNeeds(
     ...unversioned,
     facts: [
       `The ${node.sets.length === 0 ? 'newest ' : ''}backup of ${name} is from Splice ${backup.version}: start it with that version, or with a newer one if the network requires it.`,
-      ...start.facts,
+      ...unversioned.facts,
     ],
-    version: (deployment.compose ?? cluster) === undefined ? [] : [...start.steps, buildVersionStep(node, backup)],
+    version:
+      (deployment.compose ?? cluster) === undefined
+        ? needs.version
+        : [...unversioned.version, buildVersionStep(node, backup)],
   };
 }
 

@@ -72,13 +72,17 @@ async function createPartyBlockerCheck(
   const when =
     times === undefined ? 'with --caught-up after `restore check PLAN --wait`' : 'after `restore await-dedup`';
   return ({ party }) => {
-    if (getNamespace(party) !== namespace)
-      return `party ${party}: its keys are elsewhere, and its owner must host it here again`;
+    // A synchronizer knows its parties, and the participant learns of them again while it catches up.
+    const mayComeBack = isBehind ? `party ${party}: may come back by itself; run this again ${when}` : undefined;
+    if (getNamespace(party) !== namespace) {
+      if (synchronizers.length === 0)
+        return `party ${party}: may come back by itself; connect the participant, and run this again ${when}`;
+      return mayComeBack ?? `party ${party}: its keys are elsewhere, and its owner must host it here again`;
+    }
     if (synchronizers.length !== 1) {
       return `party ${party}: the participant is connected to ${synchronizers.length} synchronizers; allocate it on the right one`;
     }
-    // A synchronizer knows its parties, and the participant learns of them again while it catches up.
-    return isBehind ? `party ${party}: may come back by itself; run this again ${when}` : undefined;
+    return mayComeBack;
   };
 }
 

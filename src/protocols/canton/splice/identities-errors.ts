@@ -4,7 +4,7 @@ import { type AudienceHint, addAudienceHint } from './token-audience.ts';
 /** Remedy that says how to allow key downloads, with the Helm and Compose setting names of Splice 0.10. */
 const ENABLE_KEY_DOWNLOAD =
   'allow the participant to export them, which Canton advises against in production. Helm: enableKeyDownload: true in the values of splice-participant. ' +
-  'Compose: add -f compose-enable-key-download.yaml to the files in start.sh for docker compose.';
+  'Compose: give start.sh the option --enable-key-download.';
 
 const KEPT_ELSEWHERE =
   'keep them elsewhere (for keys in KMS: their ids, and the keys themselves) and add ' +

@@ -2,6 +2,7 @@ import * as z from 'zod';
 import { type Digest, toCanonicalBytes } from '#core/canonical.ts';
 import type { Sha256 } from '#core/names.ts';
 import { describeJsonError, tryParseJson } from '#core/parsing/json.ts';
+import { type IdentityKeys, readIdentityKeys } from './identity-keys.ts';
 
 /** Whether a text is canonical Base64. Overwrites the decoded bytes, because they may be a key. */
 export function isBase64(text: string): boolean {
@@ -47,6 +48,7 @@ export interface IdentitiesFacts {
   /** Digest of id and keys only, because `authorizedStoreSnapshot` is different at each call. */
   readonly fingerprint: Sha256;
   readonly version: string | undefined;
+  readonly keyState: IdentityKeys;
 }
 
 /** Validates a dump and returns its public facts. The reason passed to `fail` never quotes the body. */
@@ -63,10 +65,11 @@ export function parseIdentitiesFacts(body: Uint8Array, digest: Digest, fail: (wh
     kmsKeys: dump.keys.flatMap((key) => ('keyId' in key ? [key.keyId] : [])).toSorted(),
     fingerprint: computeFingerprint(dump, digest),
     version: dump.version,
+    keyState: readIdentityKeys(dump),
   };
 }
 
-function parseIdentitiesDump(body: Uint8Array, fail: (why: string) => never): IdentitiesDump {
+export function parseIdentitiesDump(body: Uint8Array, fail: (why: string) => never): IdentitiesDump {
   const json = tryParseJson(body, { fatal: true });
   if (json === undefined) {
     const isHtml = /^\s*</.test(Buffer.from(body.subarray(0, 100)).toString('latin1'));

@@ -22,6 +22,7 @@ import {
   ValidatorFailed,
 } from './identities-errors.ts';
 import { type IdentitiesFacts, parseIdentitiesFacts } from './identities-schema.ts';
+import { buildExportNotes } from './outdated-export.ts';
 import { describeTokenAudience } from './token-audience.ts';
 
 /** Address of a validator's identities, and their expected owner. */
@@ -167,8 +168,8 @@ function throwUnreadable(why: string): never {
 
 /** The fields for the receipt, which is public. */
 export function describeIdentities(facts: IdentitiesFacts): Pick<Captured, 'reading' | 'versions' | 'notes'> {
-  const { id, version, class: form, fingerprint, keys, kmsKeys } = facts;
+  const { id, version, class: form, fingerprint, keys, kmsKeys, keyState } = facts;
   const kms = kmsKeys.length === 0 ? {} : { kmsKeys: kmsKeys.join(' ') };
-  const notes = { class: form, fingerprint, keys: String(keys), ...kms };
+  const notes = { class: form, fingerprint, keys: String(keys), ...kms, ...buildExportNotes(keyState) };
   return { reading: toIdentitiesReading(id), versions: version === undefined ? {} : { splice: version }, notes };
 }

@@ -20,6 +20,7 @@ import { deduplicationWaits } from '../waits.ts';
 import { buildComposeEnvironment } from './compose.ts';
 import { parseAbsenceReading, parseIdentitiesReading } from './identities.ts';
 import { spliceOrdering } from './ordering.ts';
+import { findOutdatedExport } from './outdated-export.ts';
 
 const REPAIR = 'onboard the validator again from its identities: `ledgerhold splice recover`';
 
@@ -50,6 +51,7 @@ export const splice: Protocol = {
     [ABSENT_CONTENT]: parseAbsenceReading,
   },
   sameIdentity: [['identities', 'participant']],
+  findOutdatedIdentities: findOutdatedExport,
   restore: {
     maxAgeDays: 30,
     maxAgeReason:

@@ -11,7 +11,7 @@ import { NoIdentitiesInDump } from './errors.ts';
 import { DeriveIdentitiesJson } from './json.ts';
 import { PUBLIC_KEY } from './options.ts';
 import { parseParticipantId } from './participant-ids.ts';
-import { buildIdentitiesFromRows, type Fail, IDENTITY_TABLES } from './stored-identities.ts';
+import { type Fail, IDENTITY_TABLES, readStoredIdentities } from './stored-identities.ts';
 
 /** Rebuilds the identities from the participant's database, for a node whose validator app never exported them. */
 export const deriveIdentities: LedgerCommand<SpliceNode, DumpCommandPorts> = {
@@ -34,14 +34,15 @@ export const deriveIdentities: LedgerCommand<SpliceNode, DumpCommandPorts> = {
     const { from, to } = ports.options;
     // Fail early if the file exists, before a large dump is read.
     if (typeof to === 'string') await ports.resolveNewFilePath(to);
-    const { rows, where: title } = await openIdentityRows(node, ports);
+    const { rows, where: title } = await openIdentityRows(node, typeof from === 'string' ? from : undefined, ports);
     const throwNoIdentitiesInDump: Fail = (why, remedy) => {
       throw new NoIdentitiesInDump(`${title}: ${why}`, remedy);
     };
-    const identities = await buildIdentitiesFromRows(rows, throwNoIdentitiesInDump).catch((error: unknown) => {
+    const stored = await readStoredIdentities(rows, throwNoIdentitiesInDump).catch((error: unknown) => {
       if (typeof from === 'string' || !(error instanceof NotADump)) throw error;
       return throwNoIdentitiesInDump('it is an RDS snapshot, not a dump', FROM_SNAPSHOT);
     });
+    const identities = { id: stored.id, keys: stored.extractKeys(), authorizedStoreSnapshot: stored.snapshot };
     const body = Buffer.from(`${JSON.stringify(identities, undefined, 2)}\n`);
     try {
       const facts = parseIdentitiesFacts(body, sha256, throwNoIdentitiesInDump);
@@ -52,6 +53,10 @@ export const deriveIdentities: LedgerCommand<SpliceNode, DumpCommandPorts> = {
         typeof to === 'string' ? to : `identities-${parseParticipantId(facts.id).name}.json`,
       );
       await ports.writeSecret(file, toByteStream(body));
+      if (stored.problem !== undefined)
+        ports.warn(
+          `${title}: ${stored.problem}, so these identities may name revoked keys. Use a later dump if you have one`,
+        );
       const data = {
         node: node.name,
         from: title,
@@ -59,11 +64,17 @@ export const deriveIdentities: LedgerCommand<SpliceNode, DumpCommandPorts> = {
         keys: facts.class,
         kmsKeys: facts.kmsKeys,
         file,
+        mayNameRevokedKeys: stored.problem !== undefined,
       };
       return {
         code: 'IDENTITIES_WRITTEN',
         data: data,
-        text: formatIdentitiesWrittenMessage(title, file, facts, formatRecoverCommand(node, file, ports)),
+        text: formatIdentitiesWrittenMessage(
+          title,
+          file,
+          facts,
+          formatRecoverCommand(node, file, stored.problem !== undefined, ports),
+        ),
       };
     } finally {
       body.fill(0);
@@ -74,12 +85,16 @@ export const deriveIdentities: LedgerCommand<SpliceNode, DumpCommandPorts> = {
 const FROM_SNAPSHOT =
   'Restore the snapshot to a new instance, dump the participant’s database there with `pg_dump -Fc`, and give that file: --from FILE.';
 
-async function openIdentityRows({ components }: SpliceNode, ports: DumpCommandPorts): Promise<RowSource> {
-  const { from } = ports.options;
+/** `from`: as the option, and by default the backup. */
+export async function openIdentityRows(
+  { components }: SpliceNode,
+  from: string | undefined,
+  ports: DumpCommandPorts,
+): Promise<RowSource> {
   if (from === 'database') {
     return { rows: ports.readDatabaseRows(PARTICIPANT, IDENTITY_TABLES), where: 'the participant’s database' };
   }
-  if (typeof from === 'string') return { rows: ports.readDumpRows(from, IDENTITY_TABLES), where: from };
+  if (from !== undefined) return { rows: ports.readDumpRows(from, IDENTITY_TABLES), where: from };
   const [component = PARTICIPANT] =
     Object.entries(components).find(([name, { role = name }]) => role === PARTICIPANT) ?? [];
   const { set, bytes } = await ports.openComponent(component);
@@ -94,12 +109,14 @@ const PARTICIPANT = 'participant';
 function formatRecoverCommand(
   { name }: SpliceNode,
   file: string,
+  mayNameRevokedKeys: boolean,
   { options, formatCommand }: DumpCommandPorts,
 ): string {
   const formatOption = (flag: string, value: DumpCommandPorts['options'][string]): string =>
     value === undefined ? '' : ` ${flag} ${[value].flat().map(String).map(quoteShellPath).join(' ')}`;
   const keys = formatOption('--identity', options['identity']) + formatOption('--public-key', options['publicKey']);
-  return formatCommand(`splice recover --node ${name} --from ${quoteShellPath(file)}${keys}`);
+  const accept = mayNameRevokedKeys ? ' --accept-revoked-keys' : '';
+  return formatCommand(`splice recover --node ${name} --from ${quoteShellPath(file)}${keys}${accept}`);
 }
 
 function formatIdentitiesWrittenMessage(

@@ -17,6 +17,10 @@ export const RecoverJson = z.object({
   partyHintSource: z.string(),
   file: z.string(),
   keys: KeyStorage,
+  /** The backup or database whose key changes were added to the identities; null if they are unchanged. */
+  keysCorrectedFrom: z.string().nullable(),
+  /** If so, `steps` has the rotation. */
+  mayNameRevokedKeys: z.boolean(),
   /** The participant ids of earlier recoveries. */
   usedBefore: Lines,
   /** The file with the temporary Helm values; null without Kubernetes. */
@@ -41,6 +45,7 @@ export const DeriveIdentitiesJson = z.object({
   keys: KeyStorage,
   kmsKeys: Lines,
   file: z.string(),
+  mayNameRevokedKeys: z.boolean(),
 });
 
 export const RollForwardJson = z.object({

@@ -31,6 +31,8 @@ export interface Onboarding {
   readonly partiesToMigrate: readonly string[] | undefined;
   /** The steps that give the wallet users their parties back. */
   readonly walletSteps: readonly ManualStep[];
+  /** The steps that replace keys which may be revoked. */
+  readonly rotationSteps: readonly ManualStep[];
   /** The command line that backs up the recovered node. */
   readonly backup: string;
   /** Runs a command in Ledgerhold's pod, from outside. Undefined unless the files are in that pod. */
@@ -48,7 +50,7 @@ interface DeploymentSteps {
 export function buildOnboardingSteps(node: SpliceNode, onboarding: Onboarding): ManualStep[] {
   const compose = node.deployment?.compose;
   const kubernetes = findKubernetes(node.deployment);
-  const { id, file, valuesFile, walletSteps, backup, podExec } = onboarding;
+  const { id, file, valuesFile, walletSteps, rotationSteps, backup, podExec } = onboarding;
   const { onboard, settle, remove } =
     kubernetes === undefined || valuesFile === undefined
       ? buildComposeSteps(node, compose ?? SPLICE_FOLDER, onboarding)
@@ -65,6 +67,7 @@ export function buildOnboardingSteps(node: SpliceNode, onboarding: Onboarding): 
     },
     // Until the backup has finished, the file may be the only copy.
     { ...settle, title: `When that backup has finished, ${settle.title}` },
+    ...rotationSteps,
     {
       title: `Remove the unencrypted keys${remove.length > 0 ? ' and the temporary settings' : ''}:`,
       lines: [inPod(podExec, `rm ${podExec ? '-f ' : ''}${files}`), ...remove],
@@ -72,7 +75,7 @@ export function buildOnboardingSteps(node: SpliceNode, onboarding: Onboarding): 
   ];
 }
 
-const inPod = (podExec: string | undefined, command: string): string =>
+export const inPod = (podExec: string | undefined, command: string): string =>
   podExec === undefined ? command : `${podExec} ${command}`;
 
 const EMPTY_DATABASES =
@@ -154,7 +157,7 @@ export const formatTemporaryValues = (id: string, partiesToMigrate: readonly str
     {
       participantIdentitiesDumpImport: { secretName: SECRET, newParticipantIdentifier: parseParticipantId(id).name },
       migrateValidatorParty: true,
-      // For the participant's chart. From Splice 0.10 on, the contracts cannot be imported without it.
+      // For the participant's chart. From Splice 0.11 on, the contracts cannot be imported without it.
       enableRepairCommands: true,
       // For the participant's chart. Where it has this value, the participant would otherwise make its own identity.
       enableAutoInit: false,

@@ -7,13 +7,14 @@ import { sha256 } from '#io/crypto/digest.ts';
 import { readAllBytes, toByteStream } from '#io/streams/chunks.ts';
 import type { DumpCommandPorts, LedgerCommand, LedgerCommandPorts } from '#protocols/contracts/ledger-command.ts';
 import { getBackupInstallation } from '../../installation.ts';
-import { type IdentitiesFacts, parseIdentitiesFacts } from '../identities-schema.ts';
+import { type IdentitiesFacts, parseIdentitiesDump, parseIdentitiesFacts } from '../identities-schema.ts';
+import { readIdentityKeys } from '../identity-keys.ts';
 import type { SpliceNode } from '../schema.ts';
 import { readAppRecords } from './app-records.ts';
-import { findKubernetes, formatSteps } from './deployment.ts';
+import { findKubernetes, formatSteps, type ManualStep } from './deployment.ts';
 import { IdentitiesUnusable, NameRefused, NoIdentities } from './errors.ts';
 import { RecoverJson } from './json.ts';
-import { buildOnboardingSteps, formatTemporaryValues, type Onboarding } from './onboarding-steps.ts';
+import { buildOnboardingSteps, formatTemporaryValues, inPod, type Onboarding } from './onboarding-steps.ts';
 import { PUBLIC_KEY } from './options.ts';
 import {
   listReservedIds,
@@ -23,8 +24,10 @@ import {
   reserveParticipantId,
 } from './participant-ids.ts';
 import { type PartyHint, resolvePartyHint } from './party-hint.ts';
+import { type CheckedIdentities, ensurePresentKeys } from './present-keys.ts';
+import { buildRotationSteps } from './rotation-steps.ts';
 import { planWalletRecovery, type WalletRecovery } from './wallet-steps.ts';
-import { buildDeduplicationNotice, ONBOARDING_WARNINGS } from './warnings.ts';
+import { buildDeduplicationNotice, describeExternalParties, ONBOARDING_WARNINGS } from './warnings.ts';
 
 /** Brings a validator back when no database can be restored: a new participant, with the keys of the old one. */
 export const recover: LedgerCommand<SpliceNode, DumpCommandPorts> = {
@@ -45,6 +48,10 @@ export const recover: LedgerCommand<SpliceNode, DumpCommandPorts> = {
       flags: '--party-hint <hint>',
       about: 'the validator’s party hint; default: read from the app’s database in the backup',
     },
+    {
+      flags: '--accept-revoked-keys',
+      about: 'continue although the identities may name revoked keys, and print the rotation to make afterwards',
+    },
   ],
   run: async (node, ports) => {
     const newId = parseNameOption(ports, 'newId', '--new-id');
@@ -52,9 +59,18 @@ export const recover: LedgerCommand<SpliceNode, DumpCommandPorts> = {
     const source = await loadIdentitiesFromFileOrSet(node, ports);
     try {
       const { dump, set, from } = source;
-      const facts = parseIdentitiesFacts(dump, sha256, (why) => {
+      const fail = (why: string): never => {
         throw new IdentitiesUnusable(from, why);
-      });
+      };
+      const facts = parseIdentitiesFacts(dump, sha256, fail);
+      const backups = [await ports.findNewestSet(), set].filter((each) => each !== undefined);
+      const checked = await ensurePresentKeys(node, parseIdentitiesDump(dump, fail), backups, ports);
+      assertKeysAccepted(checked, from, ports);
+
+      // A file of the operator's is used as it is, and never changed.
+      const keptFile = checked.correctedFrom === undefined ? source.path : undefined;
+      const chooseFile = async (name: string) =>
+        keptFile ?? ports.resolveNewFilePath(getStringOption(ports, 'to') ?? `identities-${name}.json`);
       const { namespace } = parseParticipantId(facts.id);
       const earlier = await listReservedIds(ports.records, namespace);
       const app = await readAppRecords(node, namespace, ports);
@@ -66,11 +82,11 @@ export const recover: LedgerCommand<SpliceNode, DumpCommandPorts> = {
       );
       const chooseValuesFile = async (name: string) =>
         findKubernetes(node.deployment) &&
-        ports.resolveNewFilePath(join(dirname(await source.chooseFile(name)), `values-${name}.yaml`));
+        ports.resolveNewFilePath(join(dirname(await chooseFile(name)), `values-${name}.yaml`));
       const reserved = await reserveParticipantId(ports.records, {
         name: newId,
         isKnown: createUsedNameCheck(dump, facts.id),
-        assertUsable: (name) => Promise.all([source.chooseFile(name), chooseValuesFile(name)]),
+        assertUsable: (name) => Promise.all([chooseFile(name), chooseValuesFile(name)]),
         about: {
           node: node.name,
           from: facts.id,
@@ -91,9 +107,8 @@ export const recover: LedgerCommand<SpliceNode, DumpCommandPorts> = {
           valuesFile,
           toByteStream(Buffer.from(formatTemporaryValues(reserved.id, partiesToMigrate))),
         );
-      const file = await source.chooseFile(name);
-      // Without a backup, the identities came from that file.
-      if (set !== undefined) await ports.writeSecret(file, toByteStream(dump));
+      const file = await chooseFile(name);
+      if (keptFile === undefined) await writeIdentities(file, checked, dump, ports);
       const wallets = planWalletRecovery({ node: node.name, url: node.identities.url, namespace }, app, ownParty);
       const onboarding: Onboarding = {
         id: reserved.id,
@@ -103,10 +118,11 @@ export const recover: LedgerCommand<SpliceNode, DumpCommandPorts> = {
         valuesFile,
         partiesToMigrate,
         walletSteps: wallets.steps,
+        rotationSteps: checked.doubt === undefined ? [] : listRotationSteps(node, reserved.id, facts, ports),
         backup: ports.formatCommand(`backup --node ${node.name} --reason config-change`),
         podExec: ports.podExec,
       };
-      return buildRecoveryResult(node, { taken: reserved, earlier, party, from, facts, wallets, onboarding });
+      return buildRecoveryResult(node, { taken: reserved, earlier, party, from, facts, checked, wallets, onboarding });
     } finally {
       source.dump.fill(0);
     }
@@ -133,8 +149,8 @@ interface LoadedIdentities {
   /** Names the set or file in messages. */
   readonly from: string;
   readonly set?: Manifest;
-  /** Resolves to the path of the identities file, without writing. Rejects if a new file's path is taken. */
-  chooseFile(newParticipantName: string): Promise<string>;
+  /** Of the file that has them. */
+  readonly path?: string;
 }
 
 /** Rejects with `NoIdentities`, or if the `--to` file already exists. */
@@ -144,7 +160,7 @@ async function loadIdentitiesFromFileOrSet({ name }: SpliceNode, ports: LedgerCo
   if (fromPath !== undefined) {
     const { path, bytes } = await ports.readUserFile(fromPath, MAX_BYTES);
     assertNoByteOrderMark(path, bytes);
-    return { dump: bytes, from: path, chooseFile: async () => path };
+    return { dump: bytes, from: path, path };
   }
   // Fail early if the file cannot be written, before anything is decrypted.
   if (to !== undefined) await ports.resolveNewFilePath(to);
@@ -157,9 +173,55 @@ async function loadIdentitiesFromFileOrSet({ name }: SpliceNode, ports: LedgerCo
   }
   const { set, bytes } = await ports.openComponent('identities');
   const dump = await readAllBytes(bytes);
-  const chooseFile = (newParticipantName: string) =>
-    ports.resolveNewFilePath(to ?? `identities-${newParticipantName}.json`);
-  return { dump, from: formatSetId(set.node, set.seq), set, chooseFile };
+  return { dump, from: formatSetId(set.node, set.seq), set };
+}
+
+function assertKeysAccepted({ identities, doubt }: CheckedIdentities, from: string, ports: LedgerCommandPorts): void {
+  if (doubt === undefined) return;
+
+  const derive = 'Extract them from a dump with the present keys: `ledgerhold splice derive-identities --from FILE`.';
+  // Splice signs with each key that the identities name.
+  if (readIdentityKeys(identities).lacking.length > 0) {
+    const earlier = 'take them from a backup from before the deletion, with --set and --accept-revoked-keys';
+    throw new IdentitiesUnusable(from, doubt, `${derive} Without one, ${earlier}.`);
+  }
+  if (ports.options['acceptRevokedKeys'] === true) return;
+
+  const accept = 'add --accept-revoked-keys: the coins come back, and the steps end with a rotation of the keys';
+  throw new IdentitiesUnusable(
+    from,
+    `their keys may be revoked, because ${doubt}`,
+    `${derive} Without one, ${accept}.`,
+  );
+}
+
+async function writeIdentities(
+  file: string,
+  { identities, correctedFrom }: CheckedIdentities,
+  unchanged: Buffer,
+  ports: LedgerCommandPorts,
+): Promise<void> {
+  const bytes = correctedFrom === undefined ? unchanged : Buffer.from(`${JSON.stringify(identities, undefined, 2)}\n`);
+  try {
+    await ports.writeSecret(file, toByteStream(bytes));
+  } finally {
+    if (bytes !== unchanged) bytes.fill(0);
+  }
+}
+
+function listRotationSteps(
+  { name }: SpliceNode,
+  id: string,
+  facts: IdentitiesFacts,
+  ports: LedgerCommandPorts,
+): ManualStep[] {
+  const format = (args: string) => inPod(ports.podExec, ports.formatCommand(`${args} --node ${name}`));
+  return buildRotationSteps({
+    id,
+    keys: facts.keyState.announced,
+    begin: format('rotation begin'),
+    backup: format('backup'),
+  });
 }
 
 /** The new participant gets the file unchanged, so it must be plain UTF-8. */
@@ -180,15 +242,22 @@ interface Recovery {
   /** The set or file that had the identities. */
   readonly from: string;
   readonly facts: IdentitiesFacts;
+  readonly checked: CheckedIdentities;
   readonly wallets: WalletRecovery;
   readonly onboarding: Onboarding;
 }
 
 function buildRecoveryResult(node: SpliceNode, recovery: Recovery) {
-  const { taken: reserved, earlier, party, from, facts, wallets, onboarding } = recovery;
+  const { taken: reserved, earlier, party, from, facts, checked, wallets, onboarding } = recovery;
+  const { correctedFrom, doubt } = checked;
   const { file, valuesFile, partiesToMigrate } = onboarding;
   const notices = [buildDeduplicationNotice(node.name), ...wallets.notices];
-  const cautions = [...notices.map(({ message }) => message), ...ONBOARDING_WARNINGS];
+  const cautions = [
+    ...listKeyCautions(checked),
+    ...notices.map(({ message }) => message),
+    describeExternalParties(party.hint === parseParticipantId(facts.id).name),
+    ...ONBOARDING_WARNINGS,
+  ];
   const steps = buildOnboardingSteps(node, onboarding);
   const data = {
     node: node.name,
@@ -199,6 +268,8 @@ function buildRecoveryResult(node: SpliceNode, recovery: Recovery) {
     partyHintSource: party.source,
     file,
     keys: facts.class,
+    keysCorrectedFrom: correctedFrom ?? null,
+    mayNameRevokedKeys: doubt !== undefined,
     usedBefore: earlier.map(({ id }) => id),
     valuesFile: valuesFile ?? null,
     partiesToMigrate: partiesToMigrate ?? null,
@@ -218,6 +289,9 @@ function buildRecoveryResult(node: SpliceNode, recovery: Recovery) {
     ...(facts.class === 'kms'
       ? [`  keys             in KMS, which the new participant must use too: ${facts.kmsKeys.join(', ')}`]
       : ['                   They are not encrypted: whoever reads this file can act as the validator.']),
+    ...(correctedFrom === undefined
+      ? []
+      : [`  key changes      added from ${correctedFrom}, because the export lacked them`]),
     ...(valuesFile === undefined ? [] : [`  temporary values ${valuesFile}`]),
     ...earlier.map(({ id, at, by }) => `  used before      ${parseParticipantId(id).name}, given out ${at} to ${by}`),
     ...(earlier.length === 0
@@ -233,6 +307,19 @@ function buildRecoveryResult(node: SpliceNode, recovery: Recovery) {
     ...formatSteps(steps),
   ];
   return { code: 'READY_TO_ONBOARD', data, text };
+}
+
+function listKeyCautions({ identities, doubt }: CheckedIdentities): string[] {
+  if (doubt !== undefined)
+    return [
+      `The keys may be revoked, because ${doubt}. Whoever has a revoked key can use it again until you have made the rotation in the steps.`,
+    ];
+
+  return readIdentityKeys(identities).hasUnannounced
+    ? [
+        'The participant had a key that it had not announced. If you announced it after the last backup, the new participant gets the revoked key back: then repeat that rotation, as in docs/rotation.md.',
+      ]
+    : [];
 }
 
 /** Returns a test for names in the old participant's topology. Those were used, even if the vault has no record. */

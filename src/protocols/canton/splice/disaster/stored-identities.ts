@@ -1,14 +1,25 @@
 import type { FactRow } from '#core/sets/facts.ts';
 import type { DumpedRow } from '#io/postgres/dumped-rows.ts';
+import { listAnnouncedKeys } from '../../announced-keys.ts';
+import { isMappingOf, type KeyHistory, selectKeyHistory } from '../../key-history.ts';
 import { encodeMessage, unwrapVersionedMessage, wrapVersionedMessage } from '../../protobuf.ts';
+import {
+  decodeBytea,
+  encodeTopologySnapshot,
+  findStoreName,
+  isAccepted,
+  NAMESPACE_DELEGATION,
+  OWN_STORE,
+  OWNER_TO_KEY,
+  STRINGS,
+  TOPOLOGY,
+} from '../../topology.ts';
 import type { IdentitiesDump } from '../identities-schema.ts';
 
 const NODE = 'common_node_id';
 const PUBLIC = 'common_crypto_public_keys';
 const PRIVATE = 'common_crypto_private_keys';
 const IN_KMS = 'common_kms_metadata_store';
-const STRINGS = 'common_static_strings';
-const TOPOLOGY = 'common_topology_transactions';
 
 /** The tables that hold a Canton node's id, keys and topology (Canton 3.3 to 3.5: `V1_1__initial.sql`). */
 export const IDENTITY_TABLES: readonly string[] = [NODE, PUBLIC, PRIVATE, IN_KMS, STRINGS, TOPOLOGY];
@@ -16,26 +27,63 @@ export const IDENTITY_TABLES: readonly string[] = [NODE, PUBLIC, PRIVATE, IN_KMS
 /** Throws an error with the reason why a database yields no identities, and an optional remedy. */
 export type Fail = (why: string, remedy?: string) => never;
 
-/**
- * Builds the identities dump that Splice imports, from the rows of a participant's database. It matches what the
- * validator app exports from a running participant, except that it has no app version.
- */
-export async function buildIdentitiesFromRows(rows: AsyncIterable<DumpedRow>, fail: Fail): Promise<IdentitiesDump> {
+/** The parts of the identities that Splice imports. */
+export interface StoredIdentities {
+  readonly id: string;
+  /** `authorizedStoreSnapshot`. It has every key change, also those that the validator app's own export lacks. */
+  readonly snapshot: string;
+  /** Of the last key mapping in `snapshot`. */
+  readonly serial: number;
+  /** Why `snapshot` has only the participant's own store, and so names keys that it has replaced. */
+  readonly problem: string | undefined;
+  /** The fingerprints of the private keys, and the ids of those in a KMS. */
+  readonly held: readonly string[];
+  /** Fails if they are encrypted. */
+  extractKeys(): IdentitiesDump['keys'];
+}
+
+/** Reads the identities from the rows of a participant's database. */
+export async function readStoredIdentities(rows: AsyncIterable<DumpedRow>, fail: Fail): Promise<StoredIdentities> {
   const databases = await groupIdentityRows(rows);
-  const nodes = [...databases].filter(
-    ([, stored]) => stored[NODE]?.length === 1 && listActiveOwnerToKeyMappings(stored).length === 1,
-  );
+  const nodes = [...databases].filter(([, stored]) => stored[NODE]?.length === 1 && findKeyHistory(stored));
   const [[, stored] = [undefined, undefined], another] = nodes;
   if (stored === undefined) return fail(explainMissingIdentities([...databases.values()]));
   if (another !== undefined) {
     const names = nodes.map(([database]) => database).join(', ');
     fail(`it has several participants, in the databases ${names}`, 'Dump only one of them, with `pg_dump`.');
   }
+
+  const whole = findKeyHistory(stored);
+  const problem = whole && findHistoryProblem(whole, stored);
+  const ownRows = stored[TOPOLOGY]?.filter((row) => findStoreName(row, stored[STRINGS] ?? []) === OWN_STORE) ?? [];
+  const history = problem === undefined ? whole : findKeyHistory({ ...stored, [TOPOLOGY]: ownRows });
+  if (history === undefined) return fail(problem ?? explainMissingIdentities([stored]));
+
   return {
     id: `PAR::${getNodeId(stored)}`,
-    keys: extractKeys(stored, fail),
-    authorizedStoreSnapshot: encodeTopologySnapshot(stored).toString('base64'),
+    snapshot: encodeTopologySnapshot(history.rows).toString('base64'),
+    serial: history.serial,
+    problem,
+    held: listHeldKeys(stored),
+    extractKeys: () => extractKeys(stored, fail),
   };
+}
+
+const findKeyHistory = (stored: RowsByTable): KeyHistory | undefined =>
+  selectKeyHistory(stored[TOPOLOGY] ?? [], stored[STRINGS] ?? [], `PAR::${getNodeId(stored)}`);
+
+const listHeldKeys = (stored: RowsByTable): string[] =>
+  [...(stored[PRIVATE] ?? []), ...(stored[IN_KMS] ?? [])]
+    .flatMap((row) => [row['key_id'], row['wrapper_key_id'], row['fingerprint'], row['kms_key_id']])
+    .filter((id) => typeof id === 'string');
+
+function findHistoryProblem({ rows, isComplete }: KeyHistory, stored: RowsByTable): string | undefined {
+  if (!isComplete) return 'it has only a part of the participant’s key changes';
+
+  const held = listHeldKeys(stored);
+  const last = rows.findLast((row) => isMappingOf(row, `PAR::${getNodeId(stored)}`)) ?? {};
+  const lacking = listAnnouncedKeys(decodeBytea(last, 'instance')).find((key) => !held.includes(key.fingerprint));
+  return lacking && `it lacks the private key of the participant’s present key ${lacking.fingerprint}`;
 }
 
 type RowsByTable = Partial<Record<string, FactRow[]>>;
@@ -54,36 +102,12 @@ async function groupIdentityRows(rows: AsyncIterable<DumpedRow>): Promise<Map<st
 const getNodeId = (stored: RowsByTable): string =>
   (stored[NODE] ?? []).map(({ identifier, namespace }) => `${identifier}::${namespace}`).join();
 
-/** Values of the `transaction_type` column of topology transactions, from `TopologyMapping.Code` in Canton. */
-const NAMESPACE_DELEGATION = '1';
-const OWNER_TO_KEY = '4';
-
 /** Needs the node's row from `common_node_id`, which was read earlier because `pg_dump` sorts tables by name. */
 const isOwnTopologyTransaction = (row: FactRow, stored: RowsByTable): boolean =>
   [NAMESPACE_DELEGATION, OWNER_TO_KEY].includes(row['transaction_type'] ?? '') &&
   row['namespace'] === stored[NODE]?.[0]?.['namespace'] &&
   row['is_proposal'] === 'f' &&
-  row['rejection_reason'] === null &&
-  isAuthorizedStore(row['store_id'], stored[STRINGS] ?? []);
-
-/** Canton's authorized store holds what the node signed itself. Rows give its name up to 3.4, and later its number. */
-const isAuthorizedStore = (storeNameOrId: string | null | undefined, stringTableRows: readonly FactRow[]): boolean =>
-  storeNameOrId === AUTHORIZED ||
-  stringTableRows.some(
-    ({ id, string, source }) => id === storeNameOrId && string === AUTHORIZED && source === TOPOLOGY_STORES,
-  );
-
-const AUTHORIZED = 'Authorized';
-const TOPOLOGY_STORES = '3';
-
-/** The valid transactions that say which keys the participant uses. Splice needs exactly one. */
-const listActiveOwnerToKeyMappings = (stored: RowsByTable): readonly FactRow[] =>
-  (stored[TOPOLOGY] ?? []).filter(
-    (row) =>
-      row['transaction_type'] === OWNER_TO_KEY &&
-      row['valid_until'] === null &&
-      decodeByteaColumn(row, 'instance').includes(`PAR::${getNodeId(stored)}`),
-  );
+  isAccepted(row);
 
 function explainMissingIdentities(databases: readonly RowsByTable[]): string {
   const names = databases.flatMap((stored) => (stored[NODE]?.length === 1 ? [getNodeId(stored)] : []));
@@ -123,36 +147,9 @@ function encodeKeyPair(publicKey: FactRow, privateKey: FactRow, fail: Fail): Buf
       'Only a participant that may use this key can read them: docs/protocols/splice-disasters.md says how.',
     );
   }
-  const [open, secret] = [publicKey, privateKey].map((key) => unwrapVersionedMessage(decodeByteaColumn(key, 'data')));
+  const [open, secret] = [publicKey, privateKey].map((key) => unwrapVersionedMessage(decodeBytea(key, 'data')));
   if (open === undefined || secret === undefined) {
     return fail('its keys have a format that only newer versions of Canton know', 'Update ledgerhold.');
   }
   return wrapVersionedMessage(encodeMessage([purpose === SIGNING ? 1 : 2, encodeMessage([1, open], [2, secret])]));
 }
-
-/** Encodes Canton's `StoredTopologyTransactions`. The stored transactions are already in the right encoding. */
-function encodeTopologySnapshot({ [TOPOLOGY]: rows = [] }: RowsByTable): Buffer {
-  const inOrder = rows.toSorted((a, b) => Number(a['id']) - Number(b['id']));
-  const items = inOrder.map((row) =>
-    encodeMessage(
-      [1, encodeTimestamp(row['valid_from'])],
-      [2, encodeTimestamp(row['valid_until'])],
-      [3, decodeByteaColumn(row, 'instance')],
-      [4, encodeTimestamp(row['sequenced'])],
-    ),
-  );
-  return wrapVersionedMessage(encodeMessage(...items.map((item) => [1, item] as const)));
-}
-
-/** Microseconds since 1970 as Protocol Buffers' `Timestamp`. */
-function encodeTimestamp(microseconds: string | null | undefined): Buffer | undefined {
-  if (typeof microseconds !== 'string') return undefined;
-  const all = BigInt(microseconds);
-  const rest = ((all % MILLION) + MILLION) % MILLION;
-  return encodeMessage([1, (all - rest) / MILLION], [2, rest * 1000n]);
-}
-
-const MILLION = 1_000_000n;
-
-/** A `bytea` in PostgreSQL's text format: `\x` and hexadecimal digits. */
-const decodeByteaColumn = (row: FactRow, column: string): Buffer => Buffer.from((row[column] ?? '').slice(2), 'hex');

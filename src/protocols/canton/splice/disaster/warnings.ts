@@ -5,10 +5,17 @@ import type { Notice } from '#core/restore/notices.ts';
  * "Recovering Stuck Validators after the November 2026 LSU" in the Canton Network's documentation.
  */
 export const ONBOARDING_WARNINGS: readonly string[] = [
-  'Do not recover external parties onto this validator: that can break it permanently. They need a completely new validator, with a new identity and empty databases.',
   'Purchased traffic stays with the old participant’s id, and is lost. Buy traffic for the new id, and give that id to anyone who buys traffic for you.',
   'If the old participant is still readable, export other applications’ contracts and packages from it first, while it is disconnected from the synchronizer: docs/protocols/splice-disasters.md#before-you-onboard-again',
 ];
+
+/** Splice unhosts every party if it moves the one with the participant's name. Source: `ParticipantPartyMigrator.scala`. */
+export function describeExternalParties(isHintParticipantName: boolean): string {
+  const effect = isHintParticipantName
+    ? 'The party hint is the old participant’s name, so Splice unhosts all external parties and shared parties from it at the first start, and does not move them.'
+    : 'Splice does not move external parties or shared parties: they stay with the old participant’s id.';
+  return `${effect} To host an external party again, you need its owner’s signature and its contracts. Hosting it without them can break the validator permanently: docs/protocols/splice-disasters.md#external-parties`;
+}
 
 /** The new participant gets only the active contracts, so it has no command id, and its app no tracking id. */
 export const buildDeduplicationNotice = (node: string): Notice => ({
