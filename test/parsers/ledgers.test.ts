@@ -6,6 +6,7 @@ import { tryParseJson } from '#core/parsing/json.ts';
 import { parseGenesis } from '#features/verify/genesis.ts';
 import { unwrapVersionedMessage, wrapVersionedMessage } from '#protocols/canton/protobuf.ts';
 import { Outline } from '#protocols/canton/splice/disaster/outline.ts';
+import { readIdentityKeys } from '#protocols/canton/splice/identity-keys.ts';
 import { createJsonToRlpBlockRebuilder } from '#protocols/ethereum/blocks/json-block.ts';
 import { createKeccak256, type Keccak } from '#protocols/ethereum/blocks/keccak.ts';
 import { splitBlocks } from '#protocols/ethereum/blocks/split-blocks.ts';
@@ -18,6 +19,7 @@ import { splitIntoChunks } from '../support/bytes.ts';
 import { writeTar } from '../support/chain/tar.ts';
 import { testTextWithDamage, testWithDamage } from '../support/damage.ts';
 import { readFixture } from '../support/fixtures.ts';
+import { exportIdentities, ROTATED } from '../support/sets/rotated-participant.ts';
 
 const readPlainFixture = (name: string): Buffer => readFileSync(new URL(`../fixtures/${name}`, import.meta.url));
 const GENESIS = readPlainFixture('besu/qbft/genesis.json').toString();
@@ -78,6 +80,13 @@ testWithDamage(
 );
 
 testWithDamage('a message of Canton', () => wrapVersionedMessage(Buffer.alloc(200, 1)), unwrapVersionedMessage);
+
+const IDENTITIES = exportIdentities(ROTATED);
+testWithDamage(
+  'the topology in a validator’s identities',
+  () => Buffer.from(IDENTITIES.authorizedStoreSnapshot, 'base64'),
+  (bytes) => readIdentityKeys({ ...IDENTITIES, authorizedStoreSnapshot: Buffer.from(bytes).toString('base64') }),
+);
 
 const Refused = defineError('Refused', 'violation');
 

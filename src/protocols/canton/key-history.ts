@@ -70,7 +70,7 @@ export function selectKeyHistory(
   const earlier = own.flatMap((row) =>
     isOwnMapping(row) && getSerial(row) >= firstConfirmed
       ? confirmed.filter((other) => getHash(other) === getHash(row))
-      : row,
+      : [row],
   );
   const selected = isOwnCurrent ? own : [...new Set([...earlier, ...confirmed.filter((row) => !isIn(earlier, row))])];
 

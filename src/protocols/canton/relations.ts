@@ -117,9 +117,9 @@ function readEnabledMembers(facts: Facts): string[] {
 
 /** Reads the answers to `MEMBER_QUERIES`. Undefined if they list no member, as for any node but a sequencer. */
 export function listDisabledMembers(facts: Facts): string[] | undefined {
-  const [rows = []] = [MEMBERS, MEMBER_STATUS]
-    .map((name) => readUnlessPositionUnclear(() => requireTableRows(facts, name)))
-    .filter((each) => each !== undefined);
+  const rows = [MEMBERS, MEMBER_STATUS].flatMap(
+    (name) => readUnlessPositionUnclear(() => requireTableRows(facts, name)) ?? [],
+  );
   if (rows.length === 0) return undefined;
 
   const disabled = rows.filter(({ enabled, status }) => enabled === 'f' || enabled === 'false' || status === DISABLED);

@@ -187,7 +187,7 @@ describeWithPostgres('the databases of each version of Canton', () => {
       DROP TABLE common_kms_metadata_store, par_dars`,
     );
     const unchecked = [
-      'sync/sequencer: its schema 12.0 is newer than this release knows (7.x, of Canton 3.7), so these checks may miss a problem: schema version, forks, pruning',
+      'sync: its schema 12.0 is newer than this release knows (8.x, of Canton 3.8), so these checks may miss a problem: schema version, forks, pruning',
       'sync/sequencer: these checks are not made: members (the database has no sequencer_members.status); keys (the database has no common_kms_metadata_store)',
     ];
     expect(await listUnchecked()).toEqual(unchecked);

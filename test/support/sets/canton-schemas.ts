@@ -12,7 +12,8 @@ const CANTON_3_5 = `
   CREATE TABLE common_crypto_private_keys (key_id varchar, wrapper_key_id varchar, purpose smallint);
   CREATE TABLE common_kms_metadata_store (fingerprint varchar, kms_key_id varchar, purpose smallint);
   CREATE TABLE common_topology_transactions (store_id int, transaction_type int, namespace varchar, identifier varchar,
-    serial_counter int, is_proposal bool, rejection_reason varchar, valid_from bigint);
+    serial_counter int, is_proposal bool, rejection_reason varchar, valid_from bigint, valid_until bigint,
+    id bigint, sequenced bigint, operation int, instance bytea, tx_hash bytea);
   CREATE TABLE lapi_parameters (ledger_end bigint, participant_id varchar, participant_pruned_up_to_inclusive bigint);
   CREATE TABLE lapi_ledger_end_synchronizer_index (synchronizer_id int, record_time bigint, sequencer_timestamp bigint);
   CREATE TABLE lapi_string_interning (internal_id int, external_string varchar COLLATE "C");

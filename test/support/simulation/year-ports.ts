@@ -18,6 +18,7 @@ import { computeKeyFingerprint } from '#io/crypto/signatures.ts';
 import { createKeyFileSigner } from '#local/keys/key-file-signer.ts';
 import { fetchAppStatus } from '#protocols/canton/splice/app-status.ts';
 import { fetchIdentities } from '#protocols/canton/splice/identities.ts';
+import { readIdentityKeys } from '#protocols/canton/splice/identity-keys.ts';
 import { storeArtifact } from '#vault/transfer/artifact.ts';
 import { generateKeys } from '../sets/toy-sets.ts';
 import { replaceFunction } from './replace-function.ts';
@@ -56,7 +57,8 @@ export function installYearPorts(year: Year): () => void {
       if (year.identitiesError !== undefined) throw year.identitiesError;
       const body = Buffer.from('{}');
       const facts = { class: 'plaintext', keys: 1, kmsKeys: [], version: undefined } as const;
-      return { id: PARTICIPANT_ID, fingerprint: sha256(body), body, ...facts };
+      const keyState = readIdentityKeys({ id: PARTICIPANT_ID, keys: [], authorizedStoreSnapshot: '' });
+      return { id: PARTICIPANT_ID, fingerprint: sha256(body), body, keyState, ...facts };
     }),
     replaceFunction(createComponentCaptureFactory, (usual) => (ctx, prepared, ports) => (component) => {
       const { url } = prepared.databases.get(component) ?? {};

@@ -5,7 +5,7 @@ import { isOwnPlan, loadOwnRestore } from '#features/restore/ledgers/own-restore
 import { resolveNamesOfPlan } from '#features/restore/plan/former-names.ts';
 import { RestoreCheckJson, toRestoreCheckJson } from '#features/restore/run/check-json.ts';
 import { checkRecoverySteps } from '#features/restore/run/check-steps.ts';
-import { fetchLastPlan, findPlanFile } from '#features/restore/run/plans.ts';
+import { fetchLastPlan, resolvePlanPath } from '#features/restore/run/plans.ts';
 import type { CheckablePlan } from '#features/restore/shared/plan-file.ts';
 import { readPlanFile } from '#features/restore/shared/plan-file.ts';
 import { checkNodeWithoutPlan } from '#features/restore/steps/check-node.ts';
@@ -45,7 +45,7 @@ export function defineCheck(command: Command, act: HandlerFactory): void {
     .description('after a restore or a failover: compare all positions, and show what must still be waited for')
     .argument(
       '[plan]',
-      'the file that `restore plan` or `restore failover` wrote; with --lost, its network.json; or the digest of the last recovery’s plan',
+      'the file that `restore plan` or `restore failover` wrote; with --lost, its folder; or the digest of the last recovery’s plan',
     )
     .option('--node <name>', 'instead of a plan: check a stopped node whose databases were restored by other means')
     .option('--wait', 'keep checking until commands can be submitted again')
@@ -82,7 +82,7 @@ async function runRestoreCheck(
   const digest = Sha256.safeParse(named).data;
   const file =
     digest === undefined
-      ? findPlanFile(createBaseContext(cli), named)
+      ? resolvePlanPath(createBaseContext(cli), named)
       : await fetchLastPlan(await loadRestoreContext(cli, access), digest, undefined);
   const plan = await readPlanFile(createBaseContext(cli), file);
   if (isOwnPlan(plan)) {

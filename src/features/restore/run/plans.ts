@@ -38,11 +38,11 @@ export interface LoadedPlan {
 }
 
 /** The folder of a network's plan stands for its file. */
-export const findPlanFile = (ctx: BaseContext, path: string): string =>
+export const resolvePlanPath = (ctx: BaseContext, path: string): string =>
   existsSync(ctx.resolvePath(join(path, NETWORK_PLAN_FILE))) ? join(path, NETWORK_PLAN_FILE) : path;
 
 export async function loadPlan(ctx: BaseContext, path: string): Promise<LoadedPlan> {
-  const file = findPlanFile(ctx, path);
+  const file = resolvePlanPath(ctx, path);
   const plan = await readPlanFile(ctx, file);
   if ('partOf' in plan)
     throw new UsageError(`${file} is part of a network’s plan`, `Give the ${plan.partOf} that was made with it.`);

@@ -15,11 +15,12 @@ const OLDEST_MAJOR = 15;
 
 /** Undefined for a dump, which is loaded into the present server. */
 function findRestoredMajor(backup: Manifest, component: string): number | undefined {
-  if (listData(backup).some((each) => each.component === component && each.kind === DUMP)) return undefined;
-
   const version = backup.facts[`${component}.server`] ?? backup.facts[`${component}.engine`];
   const major = /(?:^| )(\d+)/.exec(version ?? '')?.[1];
-  return major === undefined ? undefined : Number(major);
+  if (major === undefined) return undefined;
+
+  const isDump = listData(backup).some((each) => each.component === component && each.kind === DUMP);
+  return isDump ? undefined : Number(major);
 }
 
 const hasCanton38 = ({ facts }: Manifest, component: string): boolean =>

@@ -3,7 +3,6 @@ import type { DatabaseOrFailoverPlan } from '#features/restore/contracts/ledger.
 import type { StepSource } from '#features/restore/contracts/recovery.ts';
 import type { RecoveredNode } from '#features/restore/deployment/node.ts';
 import { readUnlessVaultLost } from '#features/restore/shared/unread.ts';
-import { findConfiguredContext } from '#features/shared/context.ts';
 import { mapConcurrent } from '#io/async/map-concurrent.ts';
 import { SEQUENCER } from '#protocols/canton/orderer/pairs.ts';
 import { findNewestManifest } from '#vault/sets/newest.ts';
@@ -18,7 +17,7 @@ export async function listRefusals(
   if ('moves' in plan || findRefusal === undefined || node.sets.length === 0) return [];
   if (plan.parts.some(({ role, choice }) => role === SEQUENCER && choice.kind !== 'stay')) return [];
 
-  const sequencers = (findConfiguredContext(source.ctx)?.config.nodes ?? [])
+  const sequencers = (source.ctx.findConfig()?.config.nodes ?? [])
     .filter(isSetNode)
     .filter(({ components }) => Object.entries(components).some(([name, { role = name }]) => role === SEQUENCER));
   const newest = await mapConcurrent(sequencers, ({ name }) =>

@@ -179,7 +179,7 @@ describe('during a restore of several nodes', () => {
   }
   const apply = (network: DeployedNetwork, node: string, ...more: readonly string[]) =>
     network.cli('restore', 'apply', `lost/${node}-1.json`, ...more);
-  const check = (network: DeployedNetwork) => network.cli('restore', 'check', 'lost/network.json');
+  const check = (network: DeployedNetwork) => network.cli('restore', 'check', 'lost');
 
   test('nodes that are being restored are not backed up until `restore check` has passed', async () => {
     await using network = await planLoss();

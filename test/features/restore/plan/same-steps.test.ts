@@ -38,6 +38,17 @@ test.each<[string, () => Promise<CantonWorld>]>([
   expect(listStepLines(recovery)).toEqual(RELEASED_STEPS[name]);
 });
 
+test.each<[string, () => Promise<CantonWorld>]>([
+  ['the plan of a network', () => WORLDS.network()],
+  ['a failover', () => FailoverWorld.create()],
+])('%s ends with the command that waits until duplicates are rejected, as that of a node does', async (_, create) => {
+  await using world = await create();
+
+  const { recovery } = await world.run({ dryRun: true });
+
+  expect(recovery.after.filter((item) => /restore check .* --wait/.test(item))).toHaveLength(1);
+});
+
 /** Writes the world's plan with these changes, and reads it as a run does. */
 async function loadEdited(world: CantonWorld, edit: (plan: RestorePlan) => object) {
   const file = await world.writePlan();

@@ -124,7 +124,7 @@ describe('a participant restored to a time before its users were created', () =>
     expect(stdout).toContain(
       `  - party ${bob}: may come back by itself; run this again after \`restore await-dedup\`\n`,
     );
-    expect(stdout).toContain(`  - party ${external}: its keys are elsewhere`);
+    expect(stdout).toContain(`  - party ${external}: may come back by itself`);
     expect(stdout).toContain('  - package 1234: upload the DAR that has it\n');
     expect(stdout).toContain('  - user mallory is there, and was not at the backup\n');
     expect(fresh.calls.filter((call) => call.startsWith('POST'))).toEqual([]);
@@ -155,6 +155,7 @@ describe('a participant restored to a time before its users were created', () =>
     expect(restored.users.get('mallory')?.rights).toEqual([buildActAsRight(alice)]);
     expect([...restored.parties.keys()].toSorted()).toEqual([alice, bob]);
     expect([...restored.providers.keys()]).toEqual(['partner']);
+    expect((await cli(...usersRestore())).stdout).toContain(`party ${external}: its keys are elsewhere`);
   });
 
   test('before Canton 3.6, ledger accounts are restored only if the operator says the node has caught up', async () => {

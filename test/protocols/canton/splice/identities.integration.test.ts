@@ -298,7 +298,7 @@ describe('captureIdentities', () => {
     });
     expect(captured).toBe(instead);
     expect(messages[0]).toBe('KeysNotGivenOut');
-    for (const setting of ['enableKeyDownload: true', 'compose-enable-key-download.yaml', 'KMS', 'keptElsewhere'])
+    for (const setting of ['enableKeyDownload: true', '--enable-key-download', 'KMS', 'keptElsewhere'])
       expect(messages[1]).toContain(setting);
   });
 

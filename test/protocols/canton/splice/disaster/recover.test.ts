@@ -87,7 +87,7 @@ describe('splice recover', () => {
     const warnings = [
       /payment can be made twice.*deduplication is lost/,
       /no wallet user register.*parties of the wallet users are not known/,
-      /external parties.*completely new validator/,
+      /external parties.*owner’s signature and its contracts/,
       /traffic.*is lost/,
       /export other applications/,
     ];

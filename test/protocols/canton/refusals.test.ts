@@ -1,0 +1,81 @@
+import { expect, test } from '@jest/globals';
+import type { Manifest } from '#core/sets/manifest.ts';
+import { canton } from '#protocols/canton/canton.ts';
+import { findRefusal } from '#protocols/canton/refusals.ts';
+import { TOPOLOGY, TRUST_CERTIFICATE } from '#protocols/canton/topology.ts';
+import { MemoryVault } from '#test/fakes/memory-vault.ts';
+import {
+  BEFORE_ROTATION,
+  backUp,
+  editRows,
+  NEW_KEYS,
+  omitKeys,
+  ROTATED,
+  ROTATED_ID,
+  SEQUENCER,
+  SYNCHRONIZER,
+} from '#test/support/sets/rotated-participant.ts';
+import { createSourceComparison, type SourceSet } from '#vault/checks/fit.ts';
+import type { VaultCheckPorts } from '#vault/checks/ports.ts';
+import type { JudgedSet } from '#vault/checks/sets.ts';
+
+const backUpSequencer = (tables = SEQUENCER) => backUp(tables, { role: 'sequencer' });
+const setMember = (columns: object) =>
+  editRows(SEQUENCER, 'sequencer_members', (row) => (row['member'] === ROTATED_ID ? { ...row, ...columns } : row));
+
+const DISABLED = setMember({ status: '2' });
+const DEPARTED = editRows(SEQUENCER, TOPOLOGY, (row) =>
+  row['transaction_type'] === TRUST_CERTIFICATE ? { ...row, operation: '2' } : row,
+);
+
+test('a sequencer serves a participant whose backup has its present keys', async () => {
+  expect(findRefusal(await backUp(ROTATED), [await backUpSequencer()])).toBeUndefined();
+});
+
+test.each([
+  ['is disabled', DISABLED],
+  ['is disabled before Canton 3.7', setMember({ enabled: 'f' })],
+  ['has revoked its trust certificate', DEPARTED],
+])('a participant that %s is refused', async (_, tables) => {
+  expect(findRefusal(await backUp(ROTATED), [await backUpSequencer(tables)])?.text).toMatch(
+    /would refuse it: in sync\/7/,
+  );
+});
+
+test('another sequencer or synchronizer may still serve a disabled participant', async () => {
+  const facts = { 'participant.synchronizers': `${SYNCHRONIZER} two::1220ff::38-0` };
+  const disabled = await backUpSequencer(DISABLED);
+
+  expect(findRefusal(await backUp(ROTATED), [disabled, await backUpSequencer()])).toBeUndefined();
+  expect(findRefusal(await backUp(ROTATED, { facts }), [disabled])).toBeUndefined();
+});
+
+test('a backup from before a rotation that the sequencer’s backup shows is refused', async () => {
+  expect(findRefusal(await backUp(BEFORE_ROTATION), [await backUpSequencer()])).toEqual({
+    text: expect.stringContaining(`lacks the key ${NEW_KEYS[0]?.slice(0, 16)}`),
+    remedy: expect.stringContaining('ledgerhold backup --node validator-1'),
+  });
+});
+
+test('a backup that is later than the sequencer’s may lack the keys that it has deleted', async () => {
+  const later = await backUp(omitKeys(ROTATED, NEW_KEYS), { facts: { 'participant.presentKeySerial': '9' } });
+
+  expect(findRefusal(later, [await backUpSequencer()])).toBeUndefined();
+});
+
+test('`status` does not count a refused backup as restorable', async () => {
+  const judge = (manifest: Manifest) => ({ id: 'a/7', status: { manifest, receipts: new Map() } }) as JudgedSet;
+  const source = {
+    node: 'sync',
+    newest: judge(await backUpSequencer(DISABLED)),
+    sets: { readRestoreLog: async () => [] },
+  };
+  const ports = { vault: new MemoryVault(), lookupProtocol: () => canton } as unknown as VaultCheckPorts;
+
+  const compare = await createSourceComparison('validator-1', [source as unknown as SourceSet], canton.laws, ports);
+
+  expect(compare(judge(await backUp(ROTATED)))).toMatchObject({
+    cause: 'conflict',
+    remedy: expect.stringContaining('Onboard a new node'),
+  });
+});
