@@ -39,7 +39,7 @@ export interface LoadedPlan {
 
 /** The folder of a network's plan stands for its file. */
 export const resolvePlanPath = (ctx: BaseContext, path: string): string =>
-  existsSync(ctx.resolvePath(join(path, NETWORK_PLAN_FILE))) ? join(path, NETWORK_PLAN_FILE) : path;
+  existsSync(`${ctx.resolvePath(path)}/`) ? join(path, NETWORK_PLAN_FILE) : path;
 
 export async function loadPlan(ctx: BaseContext, path: string): Promise<LoadedPlan> {
   const file = resolvePlanPath(ctx, path);

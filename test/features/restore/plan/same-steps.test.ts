@@ -44,7 +44,10 @@ test.each<[string, () => Promise<CantonWorld>]>([
 ])('%s ends with the command that waits until duplicates are rejected, as that of a node does', async (_, create) => {
   await using world = await create();
 
-  const { recovery } = await world.run({ dryRun: true });
+  const waits = [{ id: 'later-timestamp', node: 'bank', component: 'participant', text: 'wait' }];
+  const { plan, file, nodePlans } = await loadEdited(world, (each) => ({ ...each, waits }));
+
+  const recovery = await buildRecovery({ ctx: world.ctx, vault: world.vault }, plan, file, nodePlans);
 
   expect(recovery.after.filter((item) => /restore check .* --wait/.test(item))).toHaveLength(1);
 });

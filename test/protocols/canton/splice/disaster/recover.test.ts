@@ -251,6 +251,7 @@ describe('splice recover', () => {
       const set = {
         node: 'validator-1',
         seq: 12,
+        components: [],
         facts: { 'validator-app.partyHint': 'acme-3' },
       } as unknown as Manifest;
       const openComponent = async () => ({ set, bytes: once(Buffer.from(JSON.stringify(dump))) });
