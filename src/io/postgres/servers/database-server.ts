@@ -179,7 +179,8 @@ export async function openMaintenanceSession(connection: Connection, options: To
 
 type Connect = () => Promise<OwnedSession>;
 
-async function listDatabases(session: Session): Promise<ListedDatabase[]> {
+/** A session in any database of the server will do. */
+export async function listDatabases(session: Session): Promise<ListedDatabase[]> {
   const rows = await session.queryRows(
     `SELECT datname, oid, shobj_description(oid, 'pg_database') FROM pg_database ORDER BY datname`,
   );

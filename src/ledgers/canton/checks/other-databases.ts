@@ -7,8 +7,9 @@ import { withDatabaseSnapshot } from '#features/restore/survey/parts.ts';
 import type { Context } from '#features/shared/context.ts';
 import { type PreparedNode } from '#features/shared/nodes.ts';
 import { mapConcurrent } from '#io/async/map-concurrent.ts';
-import { type PostgresSource, setUrlDatabase } from '#io/postgres/connection.ts';
-import { withDatabaseServer } from '#io/postgres/servers/database-server.ts';
+import { type PostgresSource, parseConnection, setUrlDatabase } from '#io/postgres/connection.ts';
+import { listDatabases } from '#io/postgres/servers/database-server.ts';
+import { openSession } from '#io/postgres/sessions/session.ts';
 import { isCantonLedger } from '#protocols/canton/ordering.ts';
 import {
   IgnoredDatabases,
@@ -66,8 +67,9 @@ export async function listOtherDatabases(
   const nodes = [prepared, ...resolved.flatMap((each) => (each.status === 'fulfilled' ? each.value : []))];
   const known = nodes.flatMap(listKnownDatabases).flatMap(({ server, names }) => (server === address ? names : []));
 
-  const listed = await withDatabaseServer(source, { environment: ctx.childEnv }, (each) => each.listDatabases());
-  return listed
+  // The login may be allowed into no other database than its own.
+  await using session = await openSession(parseConnection(source), { environment: ctx.childEnv });
+  return (await listDatabases(session))
     .filter(mayNeedBackup)
     .map(({ name }) => name)
     .filter((name) => !known.includes(name));

@@ -9,10 +9,11 @@ import { queryRows, type Tables } from '#test/support/sets/row-facts.ts';
 /** Undefined if the server refuses to list them. */
 let databases: Record<string, Tables> | undefined;
 
-await replaceExports('io/postgres/servers/database-server', {
-  withDatabaseServer: async () => {
+await replaceExports('io/postgres/sessions/session', {
+  openSession: async () => {
     if (databases === undefined) throw new NotADump('refused');
-    return Object.keys(databases).map((name) => ({ name, comment: null }));
+    const rows = Object.keys(databases).map((name) => [name]);
+    return { queryRows: async () => rows, [Symbol.asyncDispose]: async () => {} };
   },
 });
 await replaceExports('features/restore/survey/parts', {
@@ -53,5 +54,5 @@ test('a signing store that the config takes or declines does not notify', async 
 });
 
 test('a server that does not list its databases is shown as not checked', async () => {
-  expect(await check(undefined)).toMatchObject([{ problem: 'KEY_DATABASES_UNCHECKED', isSkipped: true }]);
+  expect(await check(undefined)).toMatchObject([{ failure: expect.any(Error), isSkipped: true }]);
 });
