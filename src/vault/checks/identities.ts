@@ -32,8 +32,9 @@ function covers(earlier: SetStatus | undefined, { components, facts }: Manifest)
   return participants.length > 0 && participants.every(isSame);
 }
 
-function listOutdated({ lookupProtocol }: VaultCheckPorts, newest: Manifest, exporting: Manifest): CheckFinding[] {
-  const problem = lookupProtocol(newest.protocol).findOutdatedIdentities?.(newest, exporting);
+function listOutdated({ lookupProtocol }: VaultCheckPorts, newest: Manifest, exporting?: SetStatus): CheckFinding[] {
+  const { findOutdatedIdentities } = lookupProtocol(newest.protocol);
+  const problem = exporting?.manifest && findOutdatedIdentities?.(newest, exporting.manifest);
   if (problem === undefined) return [];
   return [{ ...toWarnFinding('PRESENT_KEYS_MISSING', problem.text, problem.remedy), alarm: 'IDENTITIES_MISSING' }];
 }
@@ -46,13 +47,13 @@ export const identitiesCheck: VaultCheck = {
     const { id, set } = (await inspector.readBackups(node)).newest ?? {};
     const identities = set?.manifest && getIdentitiesState(set.manifest);
     if (set?.manifest === undefined || identities === undefined || identities.state === 'kept-elsewhere') return [];
-    if (identities.state === 'held') return listOutdated(inspector, set.manifest, set.manifest);
+    if (identities.state === 'held') return listOutdated(inspector, set.manifest, set);
     const { error = '', why = '', remedy = '', lastIn } = identities;
     const text = `${id} was stored without the node’s identities: ${why}`;
     const earlier = await readLastWithIdentities(inspector, set.manifest);
     const isDamaged = earlier !== undefined && listDamage(await inspector.readEvidence(node), earlier).length > 0;
     if (!isDamaged && covers(earlier, set.manifest)) {
-      const outdated = earlier?.manifest ? listOutdated(inspector, set.manifest, earlier.manifest) : [];
+      const outdated = listOutdated(inspector, set.manifest, earlier);
       if (outdated.length > 0) return outdated;
       const { components, facts } = set.manifest;
       if (!components.some(({ component }) => getSetKeyFingerprints(facts, component))) {

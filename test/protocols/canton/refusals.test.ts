@@ -64,7 +64,8 @@ test('a backup that is later than the sequencer’s may lack the keys that it ha
 });
 
 test('`status` does not count a refused backup as restorable', async () => {
-  const judge = (manifest: Manifest) => ({ id: 'a/7', status: { manifest, receipts: new Map() } }) as JudgedSet;
+  const judge = (manifest: Manifest) =>
+    ({ id: 'a/7', status: { manifest, receipts: new Map() } }) as unknown as JudgedSet;
   const source = {
     node: 'sync',
     newest: judge(await backUpSequencer(DISABLED)),

@@ -33,7 +33,7 @@ export const NEW_KEYS = ['signing-2', 'encryption-2'].map(findKey);
 
 export const editRows = (tables: Tables, table: string, edit: (row: FactRow) => FactRow | FactRow[]): Tables => ({
   ...tables,
-  [table]: (tables[table] ?? []).flatMap(edit),
+  [table]: (tables[table] ?? []).flatMap<FactRow>(edit),
 });
 
 export const omitKeys = (tables: Tables, keys: readonly string[]): Tables =>

@@ -50,7 +50,9 @@ beforeAll(async () => {
   fixture = await createCommandFixture('splice');
 });
 beforeEach(() => fixture.clear());
-afterAll(() => fixture[Symbol.asyncDispose]());
+afterAll(async () => {
+  await fixture[Symbol.asyncDispose]();
+});
 
 const readIdentities = async (file: unknown) => IdentitiesDump.parse(JSON.parse(await readFile(String(file), 'utf8')));
 
