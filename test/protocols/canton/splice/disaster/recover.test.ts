@@ -87,7 +87,7 @@ describe('splice recover', () => {
     const warnings = [
       /payment can be made twice.*deduplication is lost/,
       /no wallet user register.*parties of the wallet users are not known/,
-      /external parties.*completely new validator/,
+      /external parties.*owner’s signature and its contracts/,
       /traffic.*is lost/,
       /export other applications/,
     ];
@@ -251,6 +251,7 @@ describe('splice recover', () => {
       const set = {
         node: 'validator-1',
         seq: 12,
+        components: [],
         facts: { 'validator-app.partyHint': 'acme-3' },
       } as unknown as Manifest;
       const openComponent = async () => ({ set, bytes: once(Buffer.from(JSON.stringify(dump))) });
