@@ -27,44 +27,58 @@ export interface DumpedRow {
  * file or folder, which may be compressed with gzip or zstd. Archives are read through `pg_restore`. Rejects with
  * `DumpDamaged`, `UnsupportedDump`, `NotADump`, `FileUnreadable` or `NoPostgresTools`.
  */
-export async function* readDumpRows(
+export const readDumpRows = (
   dump: AsyncIterable<Uint8Array> | string,
   tables: readonly string[],
   options: ToolOptions,
-): AsyncGenerator<DumpedRow, void> {
+): AsyncGenerator<DumpedRow, void> => parseCopyRows(streamDumpSql(dump, tables, options), tables);
+
+/** Like `readDumpRows`, as unparsed SQL. A plain dump also has its other tables. A chunk is valid until the next one. */
+export async function* streamDumpSql(
+  dump: AsyncIterable<Uint8Array> | string,
+  tables: readonly string[],
+  options: ToolOptions,
+): AsyncGenerator<Uint8Array, void> {
   if (typeof dump === 'string' && (await isFolder(dump))) {
     const contents = await readFile(join(dump, 'toc.dat')).catch(() => {
       throw new NotADump('it is a folder without toc.dat');
     });
-    return yield* readArchiveRows(undefined, { tables, options, minor: contents[MINOR_VERSION_OFFSET], from: [dump] });
+    return yield* streamArchiveSql(undefined, { tables, options, minor: contents[MINOR_VERSION_OFFSET], from: [dump] });
   }
   const chunks = typeof dump === 'string' ? (await openDecompressed(dump)).bytes(() => undefined) : dump;
   const { head, bytes } = await peekHead(chunks, TAR_HEADER_BYTES + MINOR_VERSION_OFFSET + 1);
   const text = head.toString('latin1');
   if (text.startsWith('PGDMP'))
-    return yield* readArchiveRows(bytes, { tables, options, minor: head[MINOR_VERSION_OFFSET] });
+    return yield* streamArchiveSql(bytes, { tables, options, minor: head[MINOR_VERSION_OFFSET] });
   if (text.startsWith('ustar', 257))
-    return yield* readArchiveRows(bytes, { tables, options, minor: head[TAR_HEADER_BYTES + MINOR_VERSION_OFFSET] });
+    return yield* streamArchiveSql(bytes, { tables, options, minor: head[TAR_HEADER_BYTES + MINOR_VERSION_OFFSET] });
   if (text.startsWith('\xfd7zXZ'))
     throw new UnsupportedDump('it is compressed by xz', 'Unpack it first: `xz -dk FILE`.');
   assertNotConverted(head);
   if (!/^\s*--/.test(text)) throw new NotADump('it does not begin like one');
-  yield* parseCopyRows(bytes, tables);
+  yield* bytes;
 }
 
 /** Streams the tables' rows from one snapshot of a running database. Rejects with a subclass of `CaptureFailed`. */
-export async function* readDatabaseRows(
+export const readDatabaseRows = (
   source: PostgresSource,
   tables: readonly string[],
   options: ToolOptions,
-): AsyncGenerator<DumpedRow, void> {
+): AsyncGenerator<DumpedRow, void> => parseCopyRows(streamDatabaseSql(source, tables, options), tables);
+
+/** Like `readDatabaseRows`, as unparsed SQL. */
+export async function* streamDatabaseSql(
+  source: PostgresSource,
+  tables: readonly string[],
+  options: ToolOptions,
+): AsyncGenerator<Uint8Array, void> {
   const connection = parseConnection(source);
   const tool = await requireCompatiblePgDump(connection, await queryServerVersion(connection, options), options);
   const wanted = tables.map((table) => `--table=*.${table}`);
   const program = await startTool('pg_dump', tool.connection, ['--data-only', ...wanted], options);
   try {
     program.stdin.end();
-    yield* parseCopyRows(program.stdout as AsyncIterable<Buffer>, tables);
+    yield* program.stdout as AsyncIterable<Buffer>;
     const end = await program.ended;
     if (end.status !== 0) throw createToolError('pg_dump', end, connection);
   } finally {
@@ -91,10 +105,10 @@ interface ArchiveReadOptions {
   readonly from?: readonly string[];
 }
 
-async function* readArchiveRows(
+async function* streamArchiveSql(
   archive: RemainingBytes | undefined,
   { tables, options, minor = 0, from = [] }: ArchiveReadOptions,
-): AsyncGenerator<DumpedRow, void> {
+): AsyncGenerator<Uint8Array, void> {
   const found = await listToolFolders(['pg_restore'], undefined, options.environment);
   const { folder } = selectArchiveReader(found, minor);
   const wanted = tables.map((table) => `--table=${table}`);
@@ -104,13 +118,8 @@ async function* readArchiveRows(
     const inputDone = pipeArchiveToStdin(program, archive);
     // Avoids an unhandled rejection: the promise is awaited only after the last row.
     inputDone.catch(() => undefined);
-    try {
-      yield* parseCopyRows(program.stdout as AsyncIterable<Buffer>, tables);
-    } catch (error) {
-      // A failure of the source is the root cause, so throw that one first.
-      await inputDone;
-      throw error;
-    }
+    yield* program.stdout as AsyncIterable<Buffer>;
+    // A failure of the source is the root cause, so throw that one first.
     await inputDone;
     const { status, stderr } = await program.ended;
     if (status !== 0) throw new DumpDamaged(stderr);

@@ -39,11 +39,18 @@ export async function writeSecretFile(
  * Unpacks an archive into a new folder that only its owner can read, or into an empty one. The folder appears when all of its
  * files are there. Rejects with `FileExists`, `FileNotWritten` or `NotUnpacked`.
  */
-export async function unpackSecretFolder(
+export const unpackSecretFolder = (
   path: string,
   archive: AsyncIterable<Uint8Array>,
   { childEnv, signal }: BaseContext,
-): Promise<void> {
+): Promise<void> => fillSecretFolder(path, (unfinished) => unpackTar(archive, unfinished, childEnv, signal));
+
+/** Like `unpackSecretFolder`, but `fill` writes the files. If it rejects, or if `isWanted` refuses its result, none is left. */
+export async function fillSecretFolder<T>(
+  path: string,
+  fill: (unfinished: string) => Promise<T>,
+  isWanted: (result: T) => boolean = () => true,
+): Promise<T> {
   await assertFolderAbsentOrEmpty(path);
   const unfinished = `${path}.unfinished-${randomUUID()}`;
   await removeStaleTemporaryFiles(path);
@@ -51,11 +58,13 @@ export async function unpackSecretFolder(
     throw new FileNotWritten(`${path} cannot be written`, 'Name another folder with --to.', { cause });
   });
   try {
-    await unpackTar(archive, unfinished, childEnv, signal);
+    const result = await fill(unfinished);
+    if (!isWanted(result)) return result;
     // Replaces an empty folder, and nothing else.
     await rename(unfinished, path).catch((cause: unknown) => {
       throw createFileExistsError(path, { cause });
     });
+    return result;
   } finally {
     await rm(unfinished, { recursive: true, force: true });
   }
