@@ -187,6 +187,10 @@ export const EXAMPLES: Readonly<Record<string, readonly Example[]>> = {
     ['Test one, without paging anybody', 'notify test --only slack'],
   ],
   'keys rotate': [['Create the next signing key', 'keys rotate']],
+  'canton export': [
+    ['Show the parties and contracts in the newest backup', 'canton export --identity identity.txt'],
+    ['Write the import files of a stopped participant', 'canton export --from database --to export'],
+  ],
   'rotation begin': [['Back up the new key of a node', 'rotation begin --key FINGERPRINT']],
   'rotation status': [['See whether the old key may be revoked', 'rotation status']],
   demo: [['Try everything on toy nodes', 'demo']],
