@@ -33,9 +33,10 @@ export const ERROR_NAMES_BY_KIND = {
     WrongChainName WrongIdentity WrongPassword`,
   unknown: `
     BackupExpired BlockNotRebuilt DatabaseUnseen DumpTaskUnknown GenesisUnconfirmed HashRuleUnclear
-    HealthAddressInUse KeptSettingMissing NoNewBlock NodeNotStarted NotADump OptionsLeftOut PositionUnread
-    RestoreUntested RowCountDiffers SetNotProven SignerUnknown StateUnreadable TablespaceNotMoved TestStopped
-    TestUnfinished TimesNotShown UnknownFormat UnknownStatus UnsupportedDump ValidatorsUnknown WindowTooLarge`,
+    HealthAddressInUse KeptSettingMissing NoNewBlock NodeNotStarted NotADump OptionsLeftOut ParticipantUnreadable
+    PositionUnread RestoreUntested RowCountDiffers SetNotProven SignerUnknown StateUnreadable TablespaceNotMoved
+    TestStopped TestUnfinished TimesNotShown UnknownFormat UnknownStatus UnsupportedDump ValidatorsUnknown
+    WindowTooLarge`,
   refused: `
     ActionNotAllowed AddressRefused AncientFolderNotEmpty AnotherChain ApprovalMissing ArchiveTargetMissing
     BootVolume CannotStop ChainNotSealed ChannelsLost ClaimNotReplaced ClockOff ClockSteppedBack ClocksApart
