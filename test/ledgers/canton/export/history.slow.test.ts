@@ -58,7 +58,11 @@ ${more}`,
 
   function store(name = database): void {
     ledger.commit();
-    runSql(server, 'postgres', `SET client_min_messages = warning; DROP DATABASE IF EXISTS ${name} WITH (FORCE); CREATE DATABASE ${name}`);
+    runSql(
+      server,
+      'postgres',
+      `SET client_min_messages = warning; DROP DATABASE IF EXISTS ${name} WITH (FORCE); CREATE DATABASE ${name}`,
+    );
     runSql(server, name, ledger.toSql());
   }
 

@@ -44,7 +44,7 @@ export function formatExport(result: ExportResult, isRequested: boolean, render:
 }
 
 const RESTORE_INSTEAD =
-  'This participant may still catch up. Unless its synchronizer refuses it, start it again or run `ledgerhold restore run` instead, which loses no contract.';
+  'This participant may still catch up. Unless its synchronizer refuses it or it has missed an upgrade, start it again or run `ledgerhold restore run` instead, which loses no contract.';
 
 function formatVerdict(result: ExportResult, isRequested: boolean, render: RenderAdvice): string[] {
   const { folder, refusals, synchronizers } = result;
@@ -97,8 +97,8 @@ function formatNextSteps({ folder, files }: ExportResult, render: RenderAdvice):
   );
   return [
     '',
-    `Never start the old participant again: each transaction would outdate these files. ${INDEX_FILE} lists them.`,
-    render(`Follow ${PAGE} on the new participant.`),
+    `Never start the old participant again: each transaction would outdate these files.`,
+    render(`${INDEX_FILE} lists the files. To import them, follow ${PAGE}.`),
     ...(imports.length === 0 ? [] : ['The step that imports the contracts is:', ...imports]),
   ];
 }
