@@ -24,7 +24,7 @@ const INDEXES = `
   CREATE INDEX ON par_active_contracts (contract_id);
   CREATE INDEX ON par_active_contracts (ts, synchronizer_idx);
   CREATE INDEX ON lapi_events_activate_contract (event_sequential_id);
-  CREATE INDEX ON lapi_events_activate_contract (internal_contract_id)`;
+  CREATE INDEX ON lapi_events_activate_contract (internal_contract_id, event_sequential_id)`;
 
 /** Exports a million holdings of 10,000 external parties from a dump. `CONTRACTS` sets their number. */
 export async function run(): Promise<BenchResult> {

@@ -3,8 +3,9 @@ import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { PassThrough, type Transform } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
-import { constants, createGzip } from 'node:zlib';
+import { constants, createGzip, Gzip } from 'node:zlib';
 import { FileNotWritten } from '#features/shared/system/new-file.ts';
+import { freeBuffer } from '#io/streams/chunks.ts';
 import type { Dar, NamedContract } from '#protocols/canton/export/contents.ts';
 import type { ExportSink } from '#protocols/canton/export/read-participant.ts';
 import type { ExportFiles } from './json.ts';
@@ -14,15 +15,15 @@ const USERS = 'users.json';
 const OUTDATED = 'possibly-outdated.jsonl';
 export const INDEX_FILE = 'export.json';
 
-/** Large enough that the compressor's thread rarely waits for this one. */
+/** Large enough that the hand-over to another thread costs little. */
 const BATCH_BYTES = 2 ** 20;
 
-/** A private file that is written in batches. One batch is compressed while the next is collected. */
+/** A private file that is written in batches. One batch is written while the next is collected. */
 class OutputFile {
   readonly #input: Transform;
   readonly #finished: Promise<void>;
   #writing: Promise<unknown> = Promise.resolve();
-  #batch: Buffer[] = [];
+  #batch = Buffer.alloc(0);
   #bytes = 0;
 
   constructor(path: string, input: Transform) {
@@ -33,8 +34,14 @@ class OutputFile {
   }
 
   add(bytes: Buffer): void {
-    this.#batch.push(bytes);
-    this.#bytes += bytes.length;
+    const needed = this.#bytes + bytes.length;
+    if (needed > this.#batch.length) {
+      const full = this.#batch;
+      this.#batch = Buffer.allocUnsafeSlow(needed + 2 * BATCH_BYTES);
+      full.copy(this.#batch, 0, 0, this.#bytes);
+    }
+    this.#batch.set(bytes, this.#bytes);
+    this.#bytes = needed;
   }
 
   async drain(): Promise<void> {
@@ -44,7 +51,12 @@ class OutputFile {
     if (this.#input.destroyed) await this.#finished;
     const { promise, resolve } = Promise.withResolvers<unknown>();
     this.#writing = promise;
-    this.#input.once('close', resolve).write(this.#takeBatch(), () => resolve(this.#input.off('close', resolve)));
+    const batch = this.#takeBatch();
+    this.#input.once('close', resolve).write(batch, (error) => {
+      // Gzip has consumed the batch, whereas a plain file still needs it.
+      if (!error && this.#input instanceof Gzip) freeBuffer(batch.buffer);
+      resolve(this.#input.off('close', resolve));
+    });
   }
 
   async end(): Promise<void> {
@@ -58,8 +70,10 @@ class OutputFile {
   }
 
   #takeBatch(): Buffer {
+    const batch = this.#batch.subarray(0, this.#bytes);
+    this.#batch = Buffer.alloc(0);
     this.#bytes = 0;
-    return Buffer.concat(this.#batch.splice(0));
+    return batch;
   }
 }
 
@@ -85,8 +99,8 @@ export class ExportWriter implements ExportSink, AsyncDisposable {
     const create = (): OutputFile => {
       const file = this.#chooseName(synchronizer.replace(/::1220(.{8}).*/, '-$1'), '.acs.gz');
       this.#files.contracts.push({ synchronizer, file });
-      // Most of a contract is digests, so a higher level gains little.
-      return this.#openFile(file, createGzip({ level: constants.Z_BEST_SPEED, chunkSize: BATCH_BYTES }));
+      // Canton demands gzip. Even its fastest compression would double the time of an export.
+      return this.#openFile(file, createGzip({ level: constants.Z_NO_COMPRESSION, chunkSize: BATCH_BYTES / 4 }));
     };
     this.#bySynchronizer.getOrInsertComputed(synchronizer, create).add(record);
   }

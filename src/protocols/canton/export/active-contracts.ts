@@ -1,12 +1,14 @@
 import { formatCount } from '#core/text/format-count.ts';
 import type { NamedContract, ParticipantContents } from './contents.ts';
-import { type Contract, encodeImportRecord, parseContract } from './contracts.ts';
+import { type Contract, parseContract } from './contracts.ts';
 import type { ActiveEvents } from './event-index.ts';
+import { type Activation, createRecordEncoder, type RecordEncoder } from './import-record.ts';
 import type { ActiveInJournal } from './journal.ts';
 import { type Fate, isExported, type Selection } from './selection.ts';
 import type { Row } from './table-scan.ts';
 
 export interface ContractSink {
+  /** The record is valid only during the call. */
   addContract(synchronizer: string, record: Buffer): void;
   addPossiblyOutdated(synchronizer: string, contract: NamedContract): void;
 }
@@ -22,8 +24,8 @@ export class ActiveContracts {
   readonly events: ActiveEvents;
   readonly journal: ActiveInJournal;
   readonly selection: Selection;
-  /** The representative packages of the exported contracts. */
-  readonly packages = new Set<string>();
+  readonly #templates = new Map<string, string>();
+  readonly #encoders = new Map<Activation, RecordEncoder>();
   readonly #sink: ContractSink | undefined;
   readonly #fates = new Map<string, Map<Fate, number>>();
   readonly #spent: NamedContract[] = [];
@@ -38,30 +40,36 @@ export class ActiveContracts {
   }
 
   read(row: Row): void {
-    const activations = this.events.list(row.getInteger('internal_contract_id'));
-    const [activation] = activations.toSorted((a, b) => b.reassignmentCounter - a.reassignmentCounter);
-    if (activation === undefined) return;
+    const events = this.events.list(row.getInteger('internal_contract_id'));
+    if (events.length === 0) return;
+    const { activation, isSpentLater } = events.reduce((a, b) =>
+      a.activation.reassignmentCounter > b.activation.reassignmentCounter ? a : b,
+    );
 
     const blob = row.findBytes('instance');
     if (blob === undefined || blob.length === 0) return;
-    const id = row.getBytes('contract_id');
-    const contract = parseContract(blob);
-    if (contract.id !== id.toString('hex')) return;
-    this.#found += activations.length;
+    const contract = parseContract(blob, this.#templates);
+    if (contract.id !== row.getHex('contract_id')) return;
+    this.#found += events.length;
 
     const { synchronizer } = activation;
-    const inJournal = this.journal.find(synchronizer, id);
+    const inJournal = this.journal.find(synchronizer, contract.id);
     if (!inJournal.isActive) this.#unknownToJournal += 1;
 
-    const fate = this.selection.add(contract, activation.isSpentLater || inJournal.isSpentLater);
+    const fate = this.selection.add(contract, isSpentLater || inJournal.isSpentLater);
     const fates = this.#fates.getOrInsertComputed(synchronizer, () => new Map());
     fates.set(fate, (fates.get(fate) ?? 0) + 1);
     if (fate === 'spent') this.#spent.push(toNamedContract(contract));
     if (!isExported(fate)) return;
 
-    this.packages.add(activation.representativePackage);
-    this.#sink?.addContract(synchronizer, encodeImportRecord(contract.id, blob, activation));
+    const encode = this.#encoders.getOrInsertComputed(activation, createRecordEncoder);
+    this.#sink?.addContract(synchronizer, encode(contract.id, blob));
     if (fate === 'possibly-outdated') this.#sink?.addPossiblyOutdated(synchronizer, toNamedContract(contract));
+  }
+
+  /** The representative packages of the exported contracts. */
+  listPackages(): Set<string> {
+    return new Set(this.#encoders.keys().map(({ representativePackage }) => representativePackage));
   }
 
   countOn(synchronizer: string): Record<'active' | 'exported' | 'possiblyOutdated', number> {

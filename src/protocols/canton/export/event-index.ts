@@ -1,9 +1,16 @@
-import type { Activation } from './contracts.ts';
+import { ParticipantUnreadable } from './errors.ts';
+import type { Activation } from './import-record.ts';
 import type { LedgerState } from './ledger-state.ts';
 import { countInSorted, findLowerBound, NumberList } from './number-list.ts';
 import type { TableReaders } from './table-scan.ts';
 
 export const EVENT_TABLES: readonly string[] = ['lapi_events_activate_contract', 'lapi_events_deactivate_contract'];
+
+export interface ActiveEvent {
+  /** The same object for equal activations. */
+  readonly activation: Activation;
+  readonly isSpentLater: boolean;
+}
 
 /** The contracts that are active at the ledger end, by the Ledger API's events. */
 export interface ActiveEvents {
@@ -11,7 +18,7 @@ export interface ActiveEvents {
   /** Events that were written, but that the ledger end does not include yet. */
   readonly beyondEnd: number;
   /** Empty if the contract is not active. It is active twice if its assignment arrived before its unassignment. */
-  list(internalContractId: number): (Activation & { readonly isSpentLater: boolean })[];
+  list(internalContractId: number): ActiveEvent[];
 }
 
 /** Collects all activations and deactivations, because a dump has the ledger end only after them. */
@@ -22,7 +29,7 @@ export class EventIndex {
   readonly #kindIndexes = new NumberList();
   readonly #kinds = new Map<string, number>();
   /** Pairs of a deactivation's own number and that of its activation. */
-  #deactivations = new NumberList();
+  readonly #deactivations = new NumberList();
 
   readonly readers: TableReaders = {
     lapi_events_activate_contract: {
@@ -65,24 +72,25 @@ export class EventIndex {
     }
     const active = indexes.subarray(0, count).sort((a, b) => this.#contracts.get(a) - this.#contracts.get(b));
 
-    const kinds = [...this.#kinds.keys()].map((kind) => kind.split(' ').map(Number));
-    const describe = (index: number) => {
-      const [synchronizer = 0, representative = 0, reassignmentCounter = 0] = kinds[this.#kindIndexes.get(index)] ?? [];
+    const contracts = new Float64Array(count).map((_, at) => this.#contracts.get(active[at] ?? 0));
+    this.#contracts.clear();
+
+    const kinds = [...this.#kinds.keys()];
+    const activations: Activation[] = [];
+    const describe = (index: number): ActiveEvent => {
+      const kind = this.#kindIndexes.get(index);
       return {
-        synchronizer: state.getInterned(synchronizer),
-        representativePackage: state.getInterned(representative),
-        reassignmentCounter,
+        activation: (activations[kind] ??= parseKind(kinds[kind] ?? '', state)),
         isSpentLater: countInSorted(endedLater, this.#events.get(index)) > 0,
       };
     };
-    const getContract = (at: number): number => this.#contracts.get(active[at] ?? -1);
 
     return {
       count,
       beyondEnd,
       list: (contract) => {
-        const found = [];
-        for (let at = findLowerBound(count, getContract, contract); getContract(at) === contract; at += 1)
+        const found: ActiveEvent[] = [];
+        for (let at = findLowerBound(contracts, contract); contracts[at] === contract; at += 1)
           found.push(describe(active[at] ?? 0));
         return found;
       },
@@ -94,7 +102,18 @@ export class EventIndex {
     for (let at = 0; at < this.#deactivations.length; at += 2)
       (this.#deactivations.get(at) > lastEvent ? endedLater : ended).push(this.#deactivations.get(at + 1));
 
-    this.#deactivations = new NumberList();
+    this.#deactivations.clear();
     return { ended: ended.takeSorted(), endedLater: endedLater.takeSorted() };
   }
+}
+
+function parseKind(kind: string, state: LedgerState): Activation {
+  const [synchronizer = 0, representative = 0, reassignmentCounter = 0] = kind.split(' ').map(Number);
+  if (!Number.isSafeInteger(reassignmentCounter))
+    throw new ParticipantUnreadable('a reassignment counter is too large');
+  return {
+    synchronizer: state.getInterned(synchronizer),
+    representativePackage: state.getInterned(representative),
+    reassignmentCounter,
+  };
 }

@@ -97,7 +97,7 @@ export class Topology {
     const party = `${row.getText('identifier')}::${row.getText('namespace')}`;
     const instance = row.getBytes('instance');
     if (type === PARTY_TO_KEY) {
-      store.keyMappings.set(party, parseTransaction(instance).mapping.getBytes(16).toString('latin1'));
+      store.keyMappings.set(party, parseTransaction(instance).mapping.getText(16, 'latin1'));
       return;
     }
 
@@ -136,20 +136,15 @@ function parseHosting(synchronizer: string, instance: Buffer): Hosting {
     serial,
     threshold: hosting.getInteger(2),
     hosts: hosting.listMessages(3).map((host) => ({
-      participant: `PAR::${host.getBytes(1).toString()}`,
+      participant: `PAR::${host.getText(1)}`,
       permission: PERMISSIONS[host.getInteger(2)] ?? 'unknown',
     })),
-    ...(keys && { signingKeys: toSigningKeys(keys.getInteger(2), keys.listBytes(1)) }),
+    ...(keys && { signingKeys: { threshold: keys.getInteger(2), keys: keys.listTexts(1, 'base64') } }),
   };
 }
 
 function parseKeyMapping(bytes: string | undefined): SigningKeys | undefined {
   if (bytes === undefined) return undefined;
   const mapping = new Message('a party’s keys', Buffer.from(bytes, 'latin1'));
-  return toSigningKeys(mapping.getInteger(3), mapping.listBytes(4));
+  return { threshold: mapping.getInteger(3), keys: mapping.listTexts(4, 'base64') };
 }
-
-const toSigningKeys = (threshold: number, keys: readonly Buffer[]): SigningKeys => ({
-  threshold,
-  keys: keys.map((key) => key.toString('base64')),
-});

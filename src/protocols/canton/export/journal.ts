@@ -7,16 +7,16 @@ export interface ActiveInJournal {
   readonly count: number;
   /** Changes that are committed, but that the ledger end does not include yet. */
   readonly beyondEnd: number;
-  find(synchronizer: string, contractId: Buffer): { readonly isActive: boolean; readonly isSpentLater: boolean };
+  find(synchronizer: string, contractId: string): { readonly isActive: boolean; readonly isSpentLater: boolean };
 }
 
-/** Reads `par_active_contracts`, the second source for what is active. It keeps only a hash of each row's contract. */
+/** Reads `par_active_contracts`, the second source for what is active. It keeps only a number for each row. */
 export class Journal {
   readonly readers: TableReaders;
   readonly #activated = new NumberList();
   readonly #deactivated = new NumberList();
   readonly #deactivatedLater = new NumberList();
-  readonly #seeds = new Map<string, number>();
+  readonly #synchronizers = new Map<string, number>();
   #beyondEnd = 0;
 
   constructor(state: LedgerState) {
@@ -28,8 +28,8 @@ export class Journal {
         read: (row) => {
           recordTimes ??= state.listRecordTimes();
           const synchronizer = state.getStaticString(row.getInteger('synchronizer_idx'));
-          const key = this.#hash(synchronizer, row.getBytes('contract_id'));
-          const isActivation = row.getText('change') === 'activation';
+          const key = this.#toKey(synchronizer, row.getHex('contract_id'));
+          const isActivation = row.getWord('change') === 'activation';
 
           if (row.getInteger('ts') <= (recordTimes.get(synchronizer) ?? Number.NEGATIVE_INFINITY)) {
             (isActivation ? this.#activated : this.#deactivated).push(key);
@@ -51,28 +51,27 @@ export class Journal {
     const isActive = (key: number): boolean => countInSorted(activated, key) > countInSorted(deactivated, key);
 
     let count = 0;
-    for (const [at, key] of activated.entries())
-      if (key !== activated[at - 1])
-        count += Math.max(0, countInSorted(activated, key) - countInSorted(deactivated, key));
+    // Each deactivation cancels one activation with its key.
+    let next = 0;
+    for (const key of activated) {
+      while ((deactivated[next] ?? key) < key) next += 1;
+      if (deactivated[next] === key) next += 1;
+      else count += 1;
+    }
 
     return {
       count,
       beyondEnd: this.#beyondEnd,
       find: (synchronizer, contractId) => {
-        const key = this.#hash(synchronizer, contractId);
+        const key = this.#toKey(synchronizer, contractId);
         return { isActive: isActive(key), isSpentLater: countInSorted(deactivatedLater, key) > 0 };
       },
     };
   }
 
-  /** 53 bits, in two lanes of FNV-1a with different multipliers. Contract ids are digests already. */
-  #hash(synchronizer: string, contractId: Buffer): number {
-    let low = this.#seeds.getOrInsert(synchronizer, this.#seeds.size + 1) << 8;
-    let high = low;
-    for (const byte of contractId) {
-      low = Math.imul(low ^ byte, 0x01000193);
-      high = Math.imul(high ^ byte, 0x5bd1e995);
-    }
-    return (high >>> 11) * 2 ** 32 + (low >>> 0);
+  /** A contract id ends with a digest, of which 48 bits suffice: two contracts with one key still count as two. */
+  #toKey(synchronizer: string, contractId: string): number {
+    const index = this.#synchronizers.getOrInsert(synchronizer, this.#synchronizers.size);
+    return (index % 32) * 2 ** 48 + Number.parseInt(contractId.slice(-12), 16);
   }
 }

@@ -77,7 +77,7 @@ export async function readParticipant(
     leftOut: contracts.listLeftOut(),
     reassignments,
     dars,
-    missingPackages: [...contracts.packages.difference(packages)],
+    missingPackages: [...contracts.listPackages().difference(packages)],
     users: resources.users.length,
     hasLaterRows: contracts.events.beyondEnd + contracts.journal.beyondEnd > 0,
     pendingRequests,

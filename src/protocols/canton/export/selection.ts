@@ -38,9 +38,11 @@ export type Fate = 'exported' | 'possibly-outdated' | 'spent' | 'splice' | 'othe
 
 export const getPartyHint = (party: string): string => party.split('::', 1).join();
 
+type CountedParty = Omit<HostedParty, 'templates'> & { readonly counts: Map<string, TemplateCounts> };
+
 /** Decides which contracts are exported, and counts them by party and template. */
 export class Selection {
-  readonly #parties = new Map<string, Omit<HostedParty, 'templates'> & { counts: Map<string, TemplateCounts> }>();
+  readonly #parties = new Map<string, CountedParty>();
   readonly #namespace: string;
   readonly #includeCoins: boolean;
 
@@ -63,20 +65,17 @@ export class Selection {
   }
 
   add(contract: Contract, isSpentLater: boolean): Fate {
-    const { template, signatories, observers } = contract;
-    const stakeholders = [...signatories, ...observers];
-    const fate = isSpentLater ? 'spent' : this.#decide(contract, stakeholders);
+    const signers = this.#findHosted(contract.signatories);
+    const hosted = signers.concat(this.#findHosted(contract.observers));
+    const fate = isSpentLater ? 'spent' : this.#decide(contract, signers, hosted);
 
-    for (const name of stakeholders) {
-      const party = this.#parties.get(name);
-      if (party === undefined) continue;
-
-      const counts = party.counts.getOrInsertComputed(template, createCounts);
+    for (const party of hosted) {
+      const counts = party.counts.getOrInsertComputed(contract.template, createCounts);
       counts.active += 1;
       if (party.leftOut !== undefined || !isExported(fate)) continue;
 
       counts.exported += 1;
-      if (observers.includes(name)) counts.observed += 1;
+      if (!signers.includes(party)) counts.observed += 1;
       if (fate === 'possibly-outdated') counts.possiblyOutdated += 1;
     }
     return fate;
@@ -91,22 +90,28 @@ export class Selection {
       }));
   }
 
-  #decide({ signatories }: Contract, stakeholders: readonly string[]): Fate {
-    const owners = stakeholders.filter((name) => {
-      const party = this.#parties.get(name);
-      return party !== undefined && party.leftOut === undefined;
-    });
+  #findHosted(names: readonly string[]): CountedParty[] {
+    return names.map((name) => this.#parties.get(name)).filter((party) => party !== undefined);
+  }
+
+  #decide(
+    { signatories, observers }: Contract,
+    signers: readonly CountedParty[],
+    hosted: readonly CountedParty[],
+  ): Fate {
+    const owners = hosted.filter(({ leftOut }) => leftOut === undefined);
     if (owners.length === 0) return 'other-party';
 
     // A new validator fetches these from Scan for the parties of its namespace, and soon merges their coins.
-    const isInScan = stakeholders.some((name) => name.startsWith('DSO::'));
-    if (isInScan && !this.#includeCoins && owners.some((name) => name.endsWith(this.#namespace))) return 'splice';
+    const isInScan = signatories.some(isDso) || observers.some(isDso);
+    if (isInScan && !this.#includeCoins && owners.some(({ party }) => party.endsWith(this.#namespace))) return 'splice';
 
     // A contract cannot be spent without the confirmation of each signatory.
-    const needsThisParticipant = signatories.some((name) => this.#parties.get(name)?.otherHosts.length === 0);
-    return needsThisParticipant ? 'exported' : 'possibly-outdated';
+    return signers.some(({ otherHosts }) => otherHosts.length === 0) ? 'exported' : 'possibly-outdated';
   }
 }
+
+const isDso = (party: string): boolean => party.startsWith('DSO::');
 
 export const isExported = (fate: Fate): boolean => fate === 'exported' || fate === 'possibly-outdated';
 

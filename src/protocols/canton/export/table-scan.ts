@@ -20,6 +20,10 @@ export interface Row {
   getText(column: string): string;
   getInteger(column: string): number;
   getBytes(column: string): Buffer;
+  /** The digits of a `bytea`. */
+  getHex(column: string): string;
+  /** Faster than `getText` for a value without escapes or other characters than ASCII. */
+  getWord(column: string): string;
 }
 
 export interface TableReader {
@@ -122,6 +126,7 @@ function createRowReader(
     throw new ParticipantUnreadable(`${table}.${column} has an unexpected value`);
   };
   const [findText, findInteger, findBytes] = [find(decodeText), find(decodeInteger), find(decodeBytes)];
+  const [findHex, findWord] = [find(decodeHex), find(({ bytes, start, end }) => bytes.toString('latin1', start, end))];
   const row: Row = {
     schema,
     findText,
@@ -130,6 +135,8 @@ function createRowReader(
     getText: (column) => findText(column) ?? throwUnexpected(column),
     getInteger: (column) => findInteger(column) ?? throwUnexpected(column),
     getBytes: (column) => findBytes(column) ?? throwUnexpected(column),
+    getHex: (column) => findHex(column) ?? throwUnexpected(column),
+    getWord: (column) => findWord(column) ?? throwUnexpected(column),
   };
 
   return createCopyRowReader([...indexes.values()], (found) => {
@@ -147,17 +154,30 @@ const isNull = ({ bytes, start, end }: Slice): boolean =>
 const decodeText = (value: Slice): string | undefined =>
   decodeNullableByteString(unescapeCopySlice(value)) ?? undefined;
 
+const MINUS = 45;
+const ZERO = 48;
+
 /** Exact up to 2^53, which holds Canton's offsets, and its times in microseconds until the year 2255. */
 function decodeInteger({ bytes, start, end }: Slice): number | undefined {
-  const value = Number(bytes.toString('latin1', start, end));
-  return start < end && Number.isInteger(value) ? value : undefined;
+  const isNegative = bytes[start] === MINUS;
+  let value = 0;
+  for (let at = isNegative ? start + 1 : start; at < end; at += 1) {
+    const digit = (bytes[at] ?? 0) - ZERO;
+    if (digit < 0 || digit > 9) return undefined;
+    value = value * 10 + digit;
+  }
+  if (start === end) return undefined;
+  return isNegative ? -value : value;
 }
 
 const HEX_PREFIX = String.raw`\\x`;
 
-function decodeBytes({ bytes, start, end }: Slice): Buffer | undefined {
-  const text = bytes.toString('latin1', start, end);
-  const decoded = Buffer.from(text.slice(HEX_PREFIX.length), 'hex');
+const decodeHex = ({ bytes, start, end }: Slice): string | undefined =>
+  bytes[start] === BACKSLASH ? bytes.toString('latin1', start + HEX_PREFIX.length, end) : undefined;
+
+function decodeBytes(value: Slice): Buffer | undefined {
+  const digits = decodeHex(value);
+  const decoded = Buffer.from(digits ?? '', 'hex');
   // The decoder stops silently at the first character that is no digit.
-  return text.startsWith(HEX_PREFIX) && decoded.length * 2 === text.length - HEX_PREFIX.length ? decoded : undefined;
+  return decoded.length * 2 === digits?.length ? decoded : undefined;
 }
