@@ -33,15 +33,13 @@ export async function exportParticipant(ctx: ExportContext, request: ExportReque
   // The verdict needs the state, which is read only once. So the files are written first, and appear only if allowed.
   const folder = ctx.resolvePath(request.to);
   const fill = async (unfinished: string): Promise<ExportResult> => {
-    await using writer = await ExportWriter.create(unfinished);
+    using writer = new ExportWriter(unfinished);
     const { result, users } = await examine(ctx, source, request, writer);
     if (result.refusals.length > 0) return result;
 
-    const files = await writer.finish({ format: 'ledgerhold/canton-users/1', at: result.at, ...users }, (files) => ({
-      format: 'ledgerhold/canton-export/1',
-      ...result,
-      files,
-    }));
+    const { files } = writer;
+    const index = { format: 'ledgerhold/canton-export/1', ...result, files };
+    writer.finish({ format: 'ledgerhold/canton-users/1', at: result.at, ...users }, index);
     ctx.signal.throwIfAborted();
     if (hasVault(ctx)) await recordExport(ctx, result);
     return { ...result, folder, files };

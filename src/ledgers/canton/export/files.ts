@@ -1,165 +1,90 @@
-import { createWriteStream } from 'node:fs';
-import { mkdir } from 'node:fs/promises';
+import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
-import { PassThrough, type Transform } from 'node:stream';
-import { pipeline } from 'node:stream/promises';
-import { constants, createGzip, Gzip } from 'node:zlib';
-import { FileNotWritten } from '#features/shared/system/new-file.ts';
-import { freeBuffer } from '#io/streams/chunks.ts';
 import type { Dar, NamedContract } from '#protocols/canton/export/contents.ts';
 import type { ExportSink } from '#protocols/canton/export/read-participant.ts';
 import type { ExportFiles } from './json.ts';
+import { attemptWrite, OutputFile } from './output-file.ts';
 
 const DARS = 'dars';
 const USERS = 'users.json';
 const OUTDATED = 'possibly-outdated.jsonl';
 export const INDEX_FILE = 'export.json';
 
-/** Large enough that the hand-over to another thread costs little. */
-const BATCH_BYTES = 2 ** 20;
+const MAX_NAME_LENGTH = 120;
 
-/** A private file that is written in batches. One batch is written while the next is collected. */
-class OutputFile {
-  readonly #input: Transform;
-  readonly #finished: Promise<void>;
-  #writing: Promise<unknown> = Promise.resolve();
-  #batch = Buffer.alloc(0);
-  #bytes = 0;
-
-  constructor(path: string, input: Transform) {
-    this.#input = input;
-    this.#finished = pipeline(input, createWriteStream(path, { flags: 'wx', mode: 0o600, flush: true }));
-    // Avoids an unhandled rejection: `end` awaits the promise.
-    this.#finished.catch(() => undefined);
-  }
-
-  add(bytes: Buffer): void {
-    const needed = this.#bytes + bytes.length;
-    if (needed > this.#batch.length) {
-      const full = this.#batch;
-      this.#batch = Buffer.allocUnsafeSlow(needed + 2 * BATCH_BYTES);
-      full.copy(this.#batch, 0, 0, this.#bytes);
-    }
-    this.#batch.set(bytes, this.#bytes);
-    this.#bytes = needed;
-  }
-
-  async drain(): Promise<void> {
-    if (this.#bytes < BATCH_BYTES) return;
-    await this.#writing;
-    // A write that waits for a failed file never calls back, and a write after the failure would hide its cause.
-    if (this.#input.destroyed) await this.#finished;
-    const { promise, resolve } = Promise.withResolvers<unknown>();
-    this.#writing = promise;
-    const batch = this.#takeBatch();
-    this.#input.once('close', resolve).write(batch, (error) => {
-      // Gzip has consumed the batch, whereas a plain file still needs it.
-      if (!error && this.#input instanceof Gzip) freeBuffer(batch.buffer);
-      resolve(this.#input.off('close', resolve));
-    });
-  }
-
-  async end(): Promise<void> {
-    if (!this.#input.writableEnded && !this.#input.destroyed) this.#input.end(this.#takeBatch());
-    await this.#finished;
-  }
-
-  async abandon(): Promise<void> {
-    this.#input.destroy();
-    await Promise.allSettled([this.#finished]);
-  }
-
-  #takeBatch(): Buffer {
-    const batch = this.#batch.subarray(0, this.#bytes);
-    this.#batch = Buffer.alloc(0);
-    this.#bytes = 0;
-    return batch;
-  }
-}
-
-/** Writes an export into an empty folder. Methods reject with `FileNotWritten`. */
-export class ExportWriter implements ExportSink, AsyncDisposable {
+/** Writes an export into an empty folder. Methods throw `FileNotWritten`. */
+export class ExportWriter implements ExportSink, Disposable {
+  readonly files: ExportFiles = { contracts: [], dars: [], users: USERS };
   readonly #folder: string;
-  readonly #files: ExportFiles = { contracts: [], dars: [], users: USERS };
+  readonly #names = new Set<string>();
+  /** The files that still grow, by synchronizer or by `OUTDATED`. */
   readonly #open = new Map<string, OutputFile>();
-  /** The files that have all their bytes. They are closed early, because a participant has hundreds of DARs. */
-  readonly #whole: string[] = [];
-  readonly #bySynchronizer = new Map<string, OutputFile>();
 
-  private constructor(folder: string) {
+  constructor(folder: string) {
     this.#folder = folder;
-  }
-
-  static async create(folder: string): Promise<ExportWriter> {
-    await mkdir(join(folder, DARS), { mode: 0o700 }).catch(throwNotWritten);
-    return new ExportWriter(folder);
+    attemptWrite(() => mkdirSync(join(folder, DARS), { mode: 0o700 }));
   }
 
   addContract(synchronizer: string, record: Buffer): void {
     const create = (): OutputFile => {
       const file = this.#chooseName(synchronizer.replace(/::1220(.{8}).*/, '-$1'), '.acs.gz');
-      this.#files.contracts.push({ synchronizer, file });
-      // Canton demands gzip. Even its fastest compression would double the time of an export.
-      return this.#openFile(file, createGzip({ level: constants.Z_NO_COMPRESSION, chunkSize: BATCH_BYTES / 4 }));
+      this.files.contracts.push({ synchronizer, file });
+      return new OutputFile(join(this.#folder, file), 'gzip');
     };
-    this.#bySynchronizer.getOrInsertComputed(synchronizer, create).add(record);
+    this.#open.getOrInsertComputed(synchronizer, create).add(record);
   }
 
   addPossiblyOutdated(synchronizer: string, contract: NamedContract): void {
-    this.#files.possiblyOutdated = OUTDATED;
-    const file = this.#open.get(OUTDATED) ?? this.#openFile(OUTDATED);
+    this.files.possiblyOutdated = OUTDATED;
+    const file = this.#open.getOrInsertComputed(OUTDATED, () => new OutputFile(join(this.#folder, OUTDATED), 'plain'));
     file.add(Buffer.from(`${JSON.stringify({ synchronizer, ...contract })}\n`));
   }
 
   addDar({ mainPackage, name, version }: Dar, bytes: Buffer): void {
     const file = this.#chooseName(`${name}-${version}-${mainPackage.slice(0, 8)}`, '.dar', `${DARS}/`);
-    this.#files.dars.push({ mainPackage, file });
-    this.#openFile(file).add(bytes);
-    this.#whole.push(file);
+    this.files.dars.push({ mainPackage, file });
+    this.#writeFile(file, [bytes]);
   }
 
-  async drain(): Promise<void> {
-    for (const name of this.#whole.splice(0)) await this.#open.get(name)?.end().catch(throwNotWritten);
-    for (const file of this.#open.values()) await file.drain().catch(throwNotWritten);
+  finish(users: object, index: object): void {
+    for (const file of this.#open.values()) file.finish();
+    this.#writeFile(USERS, encodeJson(users));
+    this.#writeFile(INDEX_FILE, encodeJson(index));
   }
 
-  /** `buildIndex` gets the names of the other files. */
-  async finish(users: object, buildIndex: (files: ExportFiles) => object): Promise<ExportFiles> {
-    this.#openFile(USERS).add(toJsonBytes(users));
-    this.#openFile(INDEX_FILE).add(toJsonBytes(buildIndex(this.#files)));
-    for (const file of this.#open.values()) await file.end().catch(throwNotWritten);
-    return this.#files;
+  [Symbol.dispose](): void {
+    for (const file of this.#open.values()) file[Symbol.dispose]();
   }
 
-  async [Symbol.asyncDispose](): Promise<void> {
-    for (const file of this.#open.values()) await file.abandon();
-  }
-
-  #openFile(name: string, input: Transform = new PassThrough()): OutputFile {
-    const file = new OutputFile(join(this.#folder, name), input);
-    this.#open.set(name, file);
-    return file;
+  #writeFile(name: string, parts: Iterable<Buffer>): void {
+    using file = new OutputFile(join(this.#folder, name), 'plain');
+    for (const part of parts) file.add(part);
+    file.finish();
   }
 
   /** Names from the database may have any characters. Lower case keeps them apart on every file system. */
   #chooseName(text: string, extension: string, folder = ''): string {
-    const base =
-      folder +
-      text
-        .toLowerCase()
-        .replaceAll(/^[.-]|[^a-z0-9.-]/g, '_')
-        .slice(-MAX_NAME_LENGTH);
+    const lowerCase = text.slice(-MAX_NAME_LENGTH).toLowerCase();
+    const base = folder + lowerCase.replaceAll(/^[.-]|[^a-z0-9.-]/g, '_');
+
     let name = base + extension;
-    for (let number = 2; this.#open.has(name); number += 1) name = `${base}-${number}${extension}`;
+    for (let number = 2; this.#names.has(name); number += 1) name = `${base}-${number}${extension}`;
+    this.#names.add(name);
     return name;
   }
 }
 
-const MAX_NAME_LENGTH = 120;
-
-const toJsonBytes = (document: object): Buffer => Buffer.from(`${JSON.stringify(document, undefined, 2)}\n`);
-
-function throwNotWritten(cause: unknown): never {
-  const remedy = 'Free space there, or name a folder on another disk with --to.';
-  throw new FileNotWritten('the export cannot be written completely; nothing of it was left', remedy, { cause });
+/** A line for each member, and for each element of a list, so that thousands of parties are never one string. */
+function* encodeJson(document: object): Generator<Buffer> {
+  for (const [index, [name, value]] of Object.entries(document).entries()) {
+    yield Buffer.from(`${index === 0 ? '{' : ','}\n  ${JSON.stringify(name)}: `);
+    if (!Array.isArray(value) || value.length === 0) {
+      yield Buffer.from(JSON.stringify(value));
+      continue;
+    }
+    for (const [at, element] of value.entries())
+      yield Buffer.from(`${at === 0 ? '[' : ','}\n    ${JSON.stringify(element)}`);
+    yield Buffer.from('\n  ]');
+  }
+  yield Buffer.from('\n}\n');
 }

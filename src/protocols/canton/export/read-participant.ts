@@ -14,8 +14,6 @@ import { type Row, scanTables, type TableReaders } from './table-scan.ts';
 /** Gets the large parts of an export while they are read. */
 export interface ExportSink extends ContractSink {
   addDar(dar: Dar, bytes: Buffer): void;
-  /** Resolves when more can be added. */
-  drain(): Promise<void>;
 }
 
 export interface ReadParticipant {
@@ -60,7 +58,7 @@ export async function readParticipant(
       read: (row) => (opened ??= openContracts()).read(row),
     },
   };
-  await scanTables(openSql(Object.keys(readers)), readers, async () => sink?.drain());
+  await scanTables(openSql(Object.keys(readers)), readers);
 
   const contracts = opened ?? openContracts();
   const participant = `PAR::${state.uid}`;

@@ -44,14 +44,10 @@ export type TableReaders = Readonly<Record<string, TableReader>>;
 const NEWLINE = 10;
 
 /**
- * Passes the rows in a dump's SQL to the readers of their tables, and awaits `afterChunk` so that their output can
- * drain. Rejects with `ParticipantUnreadable` if a table or column is missing, or with `DumpDamaged`.
+ * Passes the rows in a dump's SQL to the readers of their tables. Rejects with `ParticipantUnreadable` if a table or
+ * column is missing, or with `DumpDamaged`.
  */
-export async function scanTables(
-  sql: AsyncIterable<Uint8Array>,
-  readers: TableReaders,
-  afterChunk: () => Promise<void>,
-): Promise<void> {
+export async function scanTables(sql: AsyncIterable<Uint8Array>, readers: TableReaders): Promise<void> {
   const seen = new Set<string>();
   let rows: RowReader | undefined;
   let line = '';
@@ -74,7 +70,6 @@ export async function scanTables(
       line = '';
       rest = rest.subarray(end + 1);
     }
-    await afterChunk();
   }
 
   if (rows !== undefined) throw new DumpDamaged('it ends within the rows of a table');

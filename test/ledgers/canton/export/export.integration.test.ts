@@ -96,10 +96,10 @@ describe('a dump without a config', () => {
     expect(folder).toBe(join(cwd, 'out'));
   });
 
-  test('a file of many batches has every contract', async () => {
+  test('a file of many blocks has every contract', async () => {
     const ledger = createLedger();
     const argument = Buffer.alloc(100_000, 'argument');
-    const ids = Array.from({ length: 35 }, () => ledger.create({ signatories: [ALICE], argument }).id);
+    const ids = Array.from({ length: 5 }, () => ledger.create({ signatories: [ALICE], argument }).id);
     const offset = ledger.commit();
     await writeDump(ledger);
 

@@ -37,7 +37,6 @@ async function read(sql: string | Buffer, options: SelectionOptions = {}, chunkB
     addContract: (_, record) => records.push(Buffer.from(record)),
     addPossiblyOutdated: (_, { id }) => outdated.push(id),
     addDar: () => {},
-    drain: async () => {},
   });
   const exported = parseImportRecords(Buffer.concat(records));
   return { ...result, exported, ids: exported.map(({ id }) => id), outdated };
