@@ -16,14 +16,21 @@ const PARTIES = chooseSize(10_000, 10);
 const BATCH = 20_000;
 const MAX_RATIO = 1.5;
 
-/** Some of Canton's indexes. Its event tables also have more columns, so a real restore takes longer. */
-const INDEXES = `
-  ALTER TABLE par_contracts ADD PRIMARY KEY (contract_id);
+/** The larger columns that an export does not read, and the full indexes of these tables in Canton 3.8. */
+const REST_OF_SCHEMA = `
+  ALTER TABLE par_contracts ADD package_id text DEFAULT repeat('ab', 32), ADD template_id text DEFAULT 'Token.Holding:Holding',
+    ADD PRIMARY KEY (contract_id);
   CREATE INDEX ON par_contracts (internal_contract_id);
-  ALTER TABLE par_active_contracts ADD PRIMARY KEY (synchronizer_idx, contract_id, ts, change);
+  CREATE INDEX ON par_contracts (package_id, template_id);
+  ALTER TABLE par_active_contracts ADD operation text DEFAULT 'create', ADD repair_counter bigint DEFAULT 0,
+    ADD PRIMARY KEY (synchronizer_idx, contract_id, ts, repair_counter, change);
   CREATE INDEX ON par_active_contracts (contract_id);
   CREATE INDEX ON par_active_contracts (ts, synchronizer_idx);
+  ALTER TABLE lapi_events_activate_contract ADD event_offset bigserial, ADD record_time bigint DEFAULT 1799433641311042,
+    ADD update_id bytea DEFAULT sha256(uuid_send(gen_random_uuid())), ADD command_id text DEFAULT gen_random_uuid(),
+    ADD trace_context bytea DEFAULT sha512('');
   CREATE INDEX ON lapi_events_activate_contract (event_sequential_id);
+  CREATE INDEX ON lapi_events_activate_contract (event_offset);
   CREATE INDEX ON lapi_events_activate_contract (internal_contract_id, event_sequential_id)`;
 
 /** Exports a million holdings of 10,000 external parties from a dump. `CONTRACTS` sets their number. */
@@ -56,7 +63,7 @@ export async function run(): Promise<BenchResult> {
   }
 }
 
-/** Returns the ledger end. A contract has about 600 bytes, as a holding in the recordings does. */
+/** Returns the ledger end. A contract has about 600 bytes, like a holding in the recordings. */
 function fillDatabase(server: ThrowawayPostgres): number {
   const ledger = new ParticipantLedger(new Date());
   const load = (): void => {
@@ -77,6 +84,6 @@ function fillDatabase(server: ThrowawayPostgres): number {
   }
   const offset = ledger.commit();
   load();
-  runSql(server, 'bank', INDEXES);
+  runSql(server, 'bank', REST_OF_SCHEMA);
   return offset;
 }

@@ -5,7 +5,6 @@ import { fillSecretFolder } from '#features/restore/shared/secret-files.ts';
 import { findConfiguredContext } from '#features/shared/context.ts';
 import { formatCallerName } from '#features/shared/requests/caller.ts';
 import { UsageError } from '#features/shared/usage-error.ts';
-import { collectV8NewSpace, withoutV8NewSpaceGrowth } from '#io/system/new-space.ts';
 import type { ParticipantContents } from '#protocols/canton/export/contents.ts';
 import { type ReadParticipant, readParticipant } from '#protocols/canton/export/read-participant.ts';
 import { getPartyHint, type SelectionOptions } from '#protocols/canton/export/selection.ts';
@@ -55,8 +54,10 @@ async function examine(
 ): Promise<{ readonly result: ExportResult; readonly users: ReadParticipant['users'] }> {
   const { neverRanAfter } = request;
   ctx.report({ type: 'progress', message: `reading ${source.title}` });
-  const { contents, users } = await withoutV8NewSpaceGrowth(() =>
-    readParticipant((tables) => watchProgress(ctx, source.openSql(tables)), request, writer),
+  const { contents, users } = await readParticipant(
+    (tables) => watchProgress(ctx, source.openSql(tables)),
+    request,
+    writer,
   );
   assertPartiesHosted(contents, request.parties ?? []);
 
@@ -93,17 +94,15 @@ async function readHistory(ctx: ExportContext, source: Source, contents: Partici
   return { isOwnDatabase: source.isOwnDatabase, writers, refusedBy, later, doubts };
 }
 
-const PROGRESS_BYTES = 4 * 2 ** 20;
+const PROGRESS_BYTES = 64 * 2 ** 20;
 
 async function* watchProgress(ctx: ExportContext, sql: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array, void> {
   let bytes = 0;
   for await (const chunk of sql) {
     ctx.signal.throwIfAborted();
     bytes += chunk.length;
-    if (bytes % PROGRESS_BYTES < chunk.length) {
+    if (bytes % PROGRESS_BYTES < chunk.length)
       ctx.report({ type: 'detail', message: `read ${formatBytes(bytes)} of rows` });
-      collectV8NewSpace();
-    }
     yield chunk;
   }
 }
