@@ -44,7 +44,7 @@ export function listRefusals(contents: ParticipantContents, history: History, st
     refusals.push({ reason: 'running', message, remedy: 'Stop it permanently, and run this with --from database.' });
   }
 
-  const doubt = findDoubt(history, offset, statedOffset);
+  const doubt = findDoubt(contents, history, statedOffset);
   // The statement is not offered while it would be false.
   if (doubt === undefined || refusals.length > 0) return refusals;
   const remedy = `If you are certain that the participant processed nothing after this state, and that no exported contract was spent on another participant, add --never-ran-after ${offset}.`;
@@ -57,13 +57,15 @@ const LATER_SOURCE =
 const CAPTURED_WHILE_BUSY = `the participant was processing later transactions when this state was captured`;
 
 function findDoubt(
+  { offset, pendingRequests }: ParticipantContents,
   { isOwnDatabase, doubts }: History,
-  offset: number,
   statedOffset: number | undefined,
 ): string | undefined {
   if (statedOffset === offset) return undefined;
   if (statedOffset !== undefined) return `you stated the offset ${statedOffset}, but this state ends at ${offset}`;
   if (!isOwnDatabase) return 'a backup or copy cannot show that the participant did not run later';
+  if (pendingRequests > 0)
+    return 'requests were in progress when the participant stopped, and may have spent contracts';
   return doubts.length === 0 ? undefined : 'the participant’s database may not have its last state';
 }
 

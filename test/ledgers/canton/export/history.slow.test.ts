@@ -1,4 +1,4 @@
-import { mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises';
+import { mkdir, mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, beforeEach, expect, test } from '@jest/globals';
@@ -117,6 +117,10 @@ ${more}`,
     await canton.end();
 
     expect(await tryExport(...OWN)).toEqual([holding.id]);
+
+    // The synchronizer may have approved a request whose result the participant never received.
+    runSql(server, database, 'INSERT INTO par_journal_requests VALUES (NULL)');
+    expect(await tryExport(...OWN)).toEqual(['statement-needed: ']);
   });
 
   test('a backup needs the statement, which the vault records', async () => {
@@ -198,6 +202,27 @@ ${more}`,
     await writeFile(manifest, 'damaged');
     expect(await tryExport(...OWN)).toEqual([
       expect.stringMatching(/^statement-needed: a record of bank could not be checked/),
+    ]);
+  });
+
+  test('a replacement that `splice recover` has named may have spent the contracts', async () => {
+    await backUp();
+    const namespace = UID.split('::')[1] ?? '';
+    const reserved = {
+      at: '2026-12-30T12:00:00Z',
+      by: 'operator',
+      format: 'ledgerhold/splice-participant-id/1',
+      from: `PAR::${UID}`,
+      id: `PAR::bank-2::${namespace}`,
+      node: 'bank',
+      partyHint: 'bank',
+    };
+    const folder = join(cwd, 'vault/ledgers/splice/participants', namespace);
+    await mkdir(folder, { recursive: true });
+    await writeFile(join(folder, 'bank-2.json'), JSON.stringify(reserved));
+
+    expect(await tryExport(...OWN)).toEqual([
+      expect.stringMatching(/^statement-needed: bank-2 replaces this participant/),
     ]);
   });
 
