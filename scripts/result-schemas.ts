@@ -84,7 +84,7 @@ export {
 export { VerifyJson as VerifyResult } from '#features/verify/backups-json.ts';
 export { ChainFilesJson as ChainFilesResult } from '#features/verify/chain-files-json.ts';
 export { DumpsJson as DumpsResult } from '#features/verify/dumps-json.ts';
-export { ExportJson as CantonExportResult } from '#ledgers/canton/export/json.ts';
+export { CantonExportJson as CantonExportResult } from '#ledgers/canton/export/json.ts';
 export { AcceptNoPruningJson as AcceptNoPruningResult } from '#ledgers/canton/restore/accept-no-pruning.ts';
 export { DeduplicationJson as DeduplicationResult } from '#ledgers/canton/restore/await-dedup.ts';
 export { RestoredUsersJson as RestoredUsersResult } from '#ledgers/canton/restore/users.ts';

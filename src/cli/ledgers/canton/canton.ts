@@ -3,7 +3,7 @@ import { ConfigMissing } from '#config/missing.ts';
 import type { VaultAccess } from '#features/shared/context.ts';
 import { UsageError } from '#features/shared/usage-error.ts';
 import { type ExportRequest, exportParticipant } from '#ledgers/canton/export/export.ts';
-import { ExportJson, type ExportResult } from '#ledgers/canton/export/json.ts';
+import { CantonExportJson, type ExportResult } from '#ledgers/canton/export/json.ts';
 import { type ExportContext, OWN_DATABASE } from '#ledgers/canton/export/source.ts';
 import { createBaseContext } from '../../base-context.ts';
 import { type CliContext, type CommandResult, DEFAULT_CONFIG, type HandlerFactory } from '../../command.ts';
@@ -44,7 +44,7 @@ async function runExport(cli: CliContext, flags: ExportFlags): Promise<CommandRe
   const result = await exportParticipant(ctx, { ...request, parties, copyUrl, neverRanAfter: stated });
   const isRequested = flags.to !== undefined;
   const text = formatExport(result, isRequested, cli.renderAdvice);
-  return { ...toOutcome(result, isRequested), data: result, schema: ExportJson, text };
+  return { ...toOutcome(result, isRequested), data: result, schema: CantonExportJson, text };
 }
 
 function toOutcome(result: ExportResult, isRequested: boolean): Pick<CommandResult, 'exit' | 'code'> {

@@ -15,7 +15,7 @@ export const ExportFiles = z.object({
 });
 export type ExportFiles = z.infer<typeof ExportFiles>;
 
-export const ExportJson = ParticipantContents.extend({
+export const CantonExportJson = ParticipantContents.extend({
   /** The backup, file or database that was read. */
   from: z.string(),
   at: z.string(),
@@ -31,4 +31,4 @@ export const ExportJson = ParticipantContents.extend({
   folder: z.string().optional(),
   files: ExportFiles.optional(),
 });
-export type ExportResult = z.infer<typeof ExportJson>;
+export type ExportResult = z.infer<typeof CantonExportJson>;

@@ -2,7 +2,7 @@ import { mkdir, mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promis
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
-import { ExportJson } from '#ledgers/canton/export/json.ts';
+import { CantonExportJson } from '#ledgers/canton/export/json.ts';
 import { parseUsersDocument } from '#protocols/canton/canton-users/document.ts';
 import { runCli } from '#test/support/cli/cli.ts';
 import { readTestTime } from '#test/support/clock.ts';
@@ -24,7 +24,7 @@ async function exportFiles(dump: string, offset: number, ...more: string[]) {
   const run = await runExport('--from', dump, '--to', 'out', '--never-ran-after', String(offset), '--json', ...more);
   expect(run.json()).toMatchObject({ code: 'EXPORTED' });
 
-  const result = ExportJson.parse(run.json());
+  const result = CantonExportJson.parse(run.json());
   const files = await Promise.all(
     (result.files?.contracts ?? []).map(async ({ synchronizer, file }) => {
       const contracts = parseImportFile(await readFile(join(cwd, 'out', file)));
@@ -55,7 +55,7 @@ describeRecorded('the recordings of real Canton (needs LEDGERHOLD_FIXTURES)', ()
 
   test('a Splice validator’s coins are left to Splice, and a dump without DARs says so', async () => {
     const dump = getPath('splice/participant-without-dars.dump');
-    const summary = ExportJson.parse((await runExport('--from', dump, '--json')).json());
+    const summary = CantonExportJson.parse((await runExport('--from', dump, '--json')).json());
     expect(summary.leftOut.importedBySplice).toBeGreaterThan(0);
 
     const { result, contracts } = await exportFiles(dump, 42, '--include-coins');

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, beforeEach, expect, test } from '@jest/globals';
 import { generateAgeIdentity } from '#io/crypto/age.ts';
 import type { ThrowawayPostgres } from '#io/postgres/servers/server.ts';
-import { ExportJson } from '#ledgers/canton/export/json.ts';
+import { CantonExportJson } from '#ledgers/canton/export/json.ts';
 import { generateSigningKeyFile } from '#local/keys/key-file-signer.ts';
 import { runCli } from '#test/support/cli/cli.ts';
 import { startTestPostgres } from '#test/support/postgres/test-server.ts';
@@ -81,7 +81,7 @@ ${more}`,
     await rm(join(cwd, 'out'), { recursive: true, force: true });
     const { exit, json } = await run(['canton', 'export', '--to', 'out', ...args]);
     expect(json()).not.toHaveProperty('error');
-    const { files, refusals, doubts } = ExportJson.parse(json());
+    const { files, refusals, doubts } = CantonExportJson.parse(json());
 
     const written = (await readdir(cwd)).filter((name) => name.startsWith('out'));
     expect({ exit, written }).toEqual(files === undefined ? { exit: 5, written: [] } : { exit: 0, written: ['out'] });
