@@ -226,7 +226,8 @@ export class ParticipantLedger {
     const transaction = encodeMessage([1, encodeMessage([1, 1n], [2, 3n], [3, mapping])], [2, BigInt(version)]);
     const instance = wrapVersionedMessage(encodeMessage([1, transaction]));
     const [identifier = '', namespace = ''] = party.split('::');
-    const [operation, proposal] = [options.isRemoval ? 2 : 1, options.isProposal ? 't' : 'f'];
+    const operation = options.isRemoval ? 2 : 1;
+    const proposal = options.isProposal ? 't' : 'f';
     this.rows.common_topology_transactions.push([
       store,
       type,

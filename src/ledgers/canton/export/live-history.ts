@@ -17,7 +17,7 @@ import { toLogicalSynchronizerId } from '#protocols/canton/upgrades.ts';
 import { createDirectReader } from '#protocols/readers/database-reader.ts';
 import { getProtocol } from '#protocols/registry.ts';
 import type { Inquiry } from './inquiry.ts';
-import { listParticipantNodes } from './source.ts';
+import { findPostgres, listParticipantNodes } from './source.ts';
 
 type Component = Readonly<Record<'component' | 'role', string>>;
 
@@ -98,7 +98,7 @@ function noteRefusal({ counters, members }: KnownReading, inquiry: Inquiry): voi
 }
 
 async function openLiveDatabase(ctx: Context, node: SetNode, component: string, role: string): Promise<LiveDatabase> {
-  const postgres = node.components[component]?.postgres;
+  const postgres = findPostgres(node, component);
   if (postgres === undefined)
     return { node, role, source: undefined, reader: openRdsDatabase(ctx, toRdsComponent(node, component)) };
 

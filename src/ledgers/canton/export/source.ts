@@ -1,4 +1,4 @@
-import type { SetNode } from '#config/nodes.ts';
+import type { PostgresConfig, SetNode } from '#config/nodes.ts';
 import { isSetNode } from '#config/order.ts';
 import { omitArchives } from '#config/sets/archives.ts';
 import { formatSetId } from '#core/names.ts';
@@ -95,9 +95,13 @@ async function openBackup(ctx: VaultContext, request: SourceRequest): Promise<So
   };
 }
 
+/** Undefined for a database in RDS. */
+export const findPostgres = (node: SetNode, component: string): PostgresConfig | undefined =>
+  Object.entries(node.components).find(([name]) => name === component)?.[1].postgres;
+
 /** Rejects with `UsageError` if a database in RDS has no address or credentials. */
 async function resolveDatabase(ctx: Context, node: SetNode, component: string): Promise<PostgresSource> {
-  const postgres = node.components[component]?.postgres;
+  const postgres = findPostgres(node, component);
   if (postgres !== undefined) return resolvePostgresSource(ctx, postgres);
 
   const source = await resolveRdsSourceOrReason(ctx, toRdsComponent(node, component));

@@ -98,7 +98,8 @@ export class EventIndex {
   }
 
   #takeDeactivations(lastEvent: number): Record<'ended' | 'endedLater', Float64Array> {
-    const [ended, endedLater] = [new NumberList(), new NumberList()];
+    const ended = new NumberList();
+    const endedLater = new NumberList();
     for (let at = 0; at < this.#deactivations.length; at += 2)
       (this.#deactivations.get(at) > lastEvent ? endedLater : ended).push(this.#deactivations.get(at + 1));
 

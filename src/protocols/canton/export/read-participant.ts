@@ -31,12 +31,10 @@ export async function readParticipant(
   sink?: ExportSink,
 ): Promise<ReadParticipant> {
   const state = new LedgerState();
-  const [topology, events, journal, stored] = [
-    new Topology(state),
-    new EventIndex(),
-    new Journal(state),
-    new StoredUsers(),
-  ];
+  const topology = new Topology(state);
+  const events = new EventIndex();
+  const journal = new Journal(state);
+  const stored = new StoredUsers();
   const others = createOtherReaders(state, sink);
 
   let opened: ActiveContracts | undefined;

@@ -120,8 +120,11 @@ function createRowReader(
   const throwUnexpected = (column: string): never => {
     throw new ParticipantUnreadable(`${table}.${column} has an unexpected value`);
   };
-  const [findText, findInteger, findBytes] = [find(decodeText), find(decodeInteger), find(decodeBytes)];
-  const [findHex, findWord] = [find(decodeHex), find(({ bytes, start, end }) => bytes.toString('latin1', start, end))];
+  const findText = find(decodeText);
+  const findInteger = find(decodeInteger);
+  const findBytes = find(decodeBytes);
+  const findHex = find(decodeHex);
+  const findWord = find(({ bytes, start, end }) => bytes.toString('latin1', start, end));
   const row: Row = {
     schema,
     findText,

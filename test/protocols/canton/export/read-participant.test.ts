@@ -17,7 +17,8 @@ import {
   UID,
 } from '#test/support/sets/participant-ledger.ts';
 
-const [ALICE, BOB] = [toId('alice'), toId('bob')];
+const ALICE = toId('alice');
+const BOB = toId('bob');
 const STRANGER = toId('stranger', 'shop');
 const SHOP = toId('shop', 'shop');
 
@@ -85,7 +86,9 @@ describe('the contracts of an export', () => {
   test('lack those that are created or spent beyond the ledger end', async () => {
     const ledger = createLedger();
     const create = () => ledger.create({ signatories: [ALICE] });
-    const [kept, spentInEvents, spentInJournal] = [create(), create(), create()];
+    const kept = create();
+    const spentInEvents = create();
+    const spentInJournal = create();
     ledger.commit();
     create();
     ledger.archive(spentInEvents);
@@ -141,7 +144,8 @@ describe('the contracts of an export', () => {
   });
 
   test('lack the coins that Splice imports, but not those of an external party', async () => {
-    const [dso, customer] = [toId('DSO', 'dso'), toId('customer', 'customer')];
+    const dso = toId('DSO', 'dso');
+    const customer = toId('customer', 'customer');
     const ledger = createLedger().host(customer, { keys: [Buffer.from('key')] });
     const own = ledger.create({ signatories: [dso, ALICE] });
     const external = ledger.create({ signatories: [dso, customer] });
@@ -194,7 +198,9 @@ describe('the parties of an export', () => {
 
   test('an external party has its signing keys, in each of the three formats', async () => {
     const keys = [Buffer.from('first'), Buffer.from([0xff, 0x00])];
-    const [a, b, c] = [toId('x', 'a'), toId('y', 'b'), toId('z', 'c')];
+    const a = toId('x', 'a');
+    const b = toId('y', 'b');
+    const c = toId('z', 'c');
     const ledger = createLedger().host(a, { keys }).host(b, { keys, version: 30 }).mapToKeys(c, keys).host(c);
 
     const external = (await readCommitted(ledger)).contents.parties.filter(({ kind }) => kind === 'external');
