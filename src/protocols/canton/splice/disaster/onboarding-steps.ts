@@ -1,6 +1,7 @@
 import { basename } from 'node:path';
 import { stringify } from 'yaml';
 import { formatKubectl } from '#core/restore/deployments.ts';
+import { formatWorkload } from '#core/restore/workloads.ts';
 import { quoteShellArg, quoteShellPath } from '#core/text/shell-quote.ts';
 import type { SpliceNode } from '../schema.ts';
 import {
@@ -173,7 +174,7 @@ function buildKubernetesSteps(
 ): DeploymentSteps {
   const { name } = parseParticipantId(id);
   const control = formatKubectl(kubernetes);
-  const all = kubernetes.deployments.map((each) => quoteShellArg(`deployment/${each}`)).join(' ');
+  const all = kubernetes.deployments.map((each) => quoteShellArg(formatWorkload(each))).join(' ');
   const values = quoteShellPath(podExec === undefined ? valuesFile : basename(valuesFile));
   const createSecret = `${control} create secret generic ${SECRET} --from-file=content=`;
   // The pod's account may not create Secrets, so the operator's own `kubectl` does.
