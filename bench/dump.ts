@@ -82,10 +82,8 @@ async function startMinioIfWanted(): Promise<LockingServer | undefined> {
 }
 
 async function listVariants(participant: LargeParticipant, minio: LockingServer | undefined): Promise<Variants> {
-  // One vault for all rounds, because a default dump chooses its connections by the previous one.
-  const defaultSite = await participant.createSite();
   const variants: Variants = {
-    default: () => measureBackupIn(defaultSite, participant),
+    default: () => measureBackup(participant, {}),
     dumpJobs: () => measureBackup(participant, { node: { dumpJobs: JOBS } }),
     pg_dump: () => measureStockDump(participant, '--no-sync'),
     'pg_dump+age': () => measureStockDump(participant, `; ${SEAL_FILES}`),
@@ -104,17 +102,13 @@ async function listVariants(participant: LargeParticipant, minio: LockingServer 
 
 async function measureBackup(participant: LargeParticipant, site: SiteOptions, checkout?: string): Promise<Costs> {
   const cwd = await participant.createSite(site);
-  const costs = await measureBackupIn(cwd, participant, checkout);
-  rmSync(cwd, { recursive: true });
-  return costs;
-}
-
-async function measureBackupIn(cwd: string, participant: LargeParticipant, checkout?: string): Promise<Costs> {
   // All runs share the cache of compiled code, as a user's backups do.
   const env = { XDG_CACHE_HOME: participant.folder };
 
   const costs = await measureCosts(participant.server, () => measureCommand(cwd, ['backup'], { checkout, env }));
-  return { ...costs, readers: countDumpReaders(cwd) };
+  const readers = countDumpReaders(cwd);
+  rmSync(cwd, { recursive: true });
+  return { ...costs, readers };
 }
 
 /** `rest` follows the command of `pg_dump`. */

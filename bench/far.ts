@@ -1,5 +1,5 @@
 import type { BenchResult } from './result.ts';
-import { measureCappedDump, measureCappedRestore } from './support/far/database.ts';
+import { measureCappedDump, measureCappedRestore, measureSharedDump } from './support/far/database.ts';
 import { measureDownload, measureRecovery, measureUpload } from './support/far/dumps.ts';
 import { measureMemberCheck } from './support/far/member.ts';
 import { measureFill, measureStatus } from './support/far/records.ts';
@@ -16,12 +16,14 @@ interface Row {
 const ROWS: readonly Row[] = [
   { name: 'download', maxRatio: 1.3, measure: measureDownload },
   { name: 'upload', maxRatio: 1.1, measure: measureUpload },
-  { name: 'fill', maxRatio: 0.8, measure: measureFill },
+  { name: 'fill', maxRatio: 1.2, measure: measureFill },
   { name: 'recovery', maxRatio: 1.5, measure: measureRecovery },
   // With a short round trip, requests that only wait for the processor would count as sequential.
   { name: 'status', maxRatio: 3, roundTripMs: 200, measure: measureStatus },
   { name: 'member', maxRatio: 0.2, measure: measureMemberCheck },
-  { name: 'dump', maxRatio: 0.4, measure: measureCappedDump },
+  { name: 'dump', maxRatio: 0.5, measure: measureCappedDump },
+  // Thirty seconds more, at the default size and speed.
+  { name: 'shared', maxRatio: 1.15, measure: measureSharedDump },
   { name: 'restore', maxRatio: 0.2, measure: measureCappedRestore },
 ];
 

@@ -177,35 +177,6 @@ describeWithPostgres('the program of the dump task', () => {
   /** A dump that would take hours. */
   const slow = { source: { urlSecretArn: `${SECRETS}participant`, bytesPerSecond: 2_000 } };
 
-  test('a Fargate task uses the connections that the previous backup suggests, unless a later one did not finish', async () => {
-    const node = NodeName.parse('far-1');
-    const earlier = new MemoryVault();
-    const keys = generateKeys();
-    await runToyBackup({ vault: earlier, keys }, 'earlier', { node });
-    const facts = { 'participant.suggestedJobs': '4' };
-    await forgeDocument(earlier.objects, keys.signer, getManifestKey(node, 1), () => ({ facts }));
-    for (const [key, bytes] of earlier.objects) if (key.startsWith('sets/')) await vault.putOnce(key, bytes);
-
-    const database = await connectPostgres(network.participantUrl);
-    await database.query("CREATE TABLE large AS SELECT repeat('x', 1000) FROM generate_series(1, 35000)");
-    try {
-      const order = await claimed(orderAt('suggested', { node }));
-      expect(await start(order).ended).toMatchObject({ code: 0 });
-      expect(await resultOf(order)).toMatchObject({ captured: { notes: { dumpJobs: '4' } } });
-
-      await endLeaseIfHeld(ports, order, 'failed', { name: 'CaptureFailed', message: 'another capture failed' });
-      const next = await claimed(orderAt('unfinished', { node }));
-      expect(await start(next).ended).toMatchObject({ code: 0 });
-      expect(await resultOf(next)).toMatchObject({ captured: { notes: { rangeSetbacks: '1' } } });
-      expect(await resultOf(next)).not.toHaveProperty('captured.notes.dumpJobs');
-    } finally {
-      // Another test verifies this vault, with its own key.
-      for (const key of s3.memory.objects.keys()) if (key.includes(`/${node}/`)) s3.memory.objects.delete(key);
-      await database.query('DROP TABLE large');
-      await database.end();
-    }
-  });
-
   test('a Fargate task stores an encrypted database dump in the vault, and reports its ledger position', async () => {
     const order = await claimed(orderAt('whole'));
     const { code, log } = await start(order).ended;

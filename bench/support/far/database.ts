@@ -31,15 +31,23 @@ export async function measureCappedDump(): Promise<Comparison> {
   const flags = `-Fd -j ${CONNECTIONS} -Z zstd:1`;
 
   const cwd = await participant.createSite({ url });
-  const [peer] = await Promise.all([
+  const [peer, ours] = await Promise.all([
     measureSeconds(() => runScript(participant.folder, `"$1" ${flags} -f stock "$2"`, pgDump, url)),
     timeCommand('the first backup', cwd, ['backup']),
   ]);
-
-  // The third backup shows that a dump by ranges keeps its connections.
-  const second = await timeCommand('the second backup', cwd, ['backup']);
-  const ours = Math.max(second, await timeCommand('the third backup', cwd, ['backup']));
   return { unit: 's', ours, peer: { name: `pg_dump ${flags}`, value: peer } };
+}
+
+/** More connections cannot help here, so the difference is the cost of trying them. */
+export async function measureSharedDump(): Promise<Comparison> {
+  await using participant = await startLargeParticipant(GIGABYTES);
+  const backUp = async (name: string, node: object): Promise<number> => {
+    using link = await startCappedLink(participant, 'shared');
+    return await timeCommand(name, await participant.createSite({ url: link.url('participant'), node }), ['backup']);
+  };
+
+  const [ours, peer] = await Promise.all([backUp('the default', {}), backUp('one connection', { dumpJobs: 1 })]);
+  return { unit: 's', ours, peer: { name: 'dumpJobs: 1', value: peer } };
 }
 
 export async function measureCappedRestore(): Promise<Comparison> {
@@ -76,8 +84,12 @@ export interface CappedLink extends Disposable {
   url(database: string): string;
 }
 
-export async function startCappedLink({ server }: LargeParticipant): Promise<CappedLink> {
-  const proxy = fork(join(import.meta.dirname, 'proxy-child.ts'), [server.url('postgres'), String(BYTES_PER_SECOND)]);
+export async function startCappedLink(
+  { server }: LargeParticipant,
+  sharing: 'each' | 'shared' = 'each',
+): Promise<CappedLink> {
+  const args = [server.url('postgres'), String(BYTES_PER_SECOND), sharing];
+  const proxy = fork(join(import.meta.dirname, 'proxy-child.ts'), args);
   const [endpoint] = await once(proxy, 'message');
   const { port } = new URL(endpoint);
 

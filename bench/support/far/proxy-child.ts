@@ -1,8 +1,9 @@
 import { startFarProxy } from './proxy.ts';
 
 // Runs a proxy in its own process, so that its work does not delay what the parent times. It ends with the parent.
-const [target = '', bytesPerSecond] = process.argv.slice(2);
-const { endpoint } = await startFarProxy(target, { roundTripMs: 0, bytesPerSecond: Number(bytesPerSecond) });
+const [target = '', bytesPerSecond, sharing] = process.argv.slice(2);
+const link = { roundTripMs: 0, bytesPerSecond: Number(bytesPerSecond), isShared: sharing === 'shared' };
+const { endpoint } = await startFarProxy(target, link);
 
 process.once('disconnect', () => process.exit());
 process.send?.(endpoint);

@@ -12,8 +12,10 @@ export interface Exchange {
 
 export interface Link {
   readonly roundTripMs: number;
-  /** For each connection and direction. There is no limit for all of them together, no slow start and no loss. */
+  /** For each connection and direction. There is no slow start and no loss. */
   readonly bytesPerSecond: number;
+  /** All connections share that limit. */
+  readonly isShared?: boolean;
 }
 
 export interface FarProxy {
@@ -29,6 +31,8 @@ const REQUEST_LINE = /^[A-Z]+ \S+(?= HTTP\/1)/;
 export async function startFarProxy(target: string, link: Link): Promise<FarProxy> {
   const options = { allowHalfOpen: true, noDelay: true };
   const exchanges: Exchange[] = [];
+  const createLanes = () => ({ up: { idleAt: 0 }, down: { idleAt: 0 } });
+  const sharedLanes = link.isShared === true ? createLanes() : undefined;
 
   const proxy = createServer(options, (client) => {
     const server = connect({ ...options, host: '127.0.0.1', port: Number(new URL(target).port) });
@@ -41,8 +45,9 @@ export async function startFarProxy(target: string, link: Link): Promise<FarProx
       exchanges.push(current);
     });
 
-    forwardSlowly(client, server, link);
-    forwardSlowly(server, client, link, (bytes) => {
+    const { up, down } = sharedLanes ?? createLanes();
+    forwardSlowly(client, server, link, up);
+    forwardSlowly(server, client, link, down, (bytes) => {
       if (current === undefined) return;
       current.end = Date.now();
       current.bytesDown += bytes;
@@ -61,13 +66,18 @@ export async function startFarProxy(target: string, link: Link): Promise<FarProx
   };
 }
 
-function forwardSlowly(from: Socket, to: Socket, link: Link, onDelivered?: (bytes: number) => void): void {
+/** One direction of a link. */
+interface Lane {
+  /** When it has carried all that is queued. */
+  idleAt: number;
+}
+
+function forwardSlowly(from: Socket, to: Socket, link: Link, lane: Lane, onDelivered?: (bytes: number) => void): void {
   // An entry without a chunk is the end of the stream.
   const queue: { readonly chunk: Buffer | undefined; readonly dueAt: number }[] = [];
   // Enough to keep the link busy if a timer is 100 ms late.
   const maxQueuedBytes = (link.bytesPerSecond * (link.roundTripMs + 100)) / 1000;
   let queuedBytes = 0;
-  let idleAt = 0;
   let timer: NodeJS.Timeout | undefined;
 
   function deliverDueChunks(): void {
@@ -94,9 +104,9 @@ function forwardSlowly(from: Socket, to: Socket, link: Link, onDelivered?: (byte
 
   function enqueue(chunk?: Buffer): void {
     const bytes = chunk?.length ?? 0;
-    idleAt = Math.max(idleAt, performance.now()) + (1000 * bytes) / link.bytesPerSecond;
+    lane.idleAt = Math.max(lane.idleAt, performance.now()) + (1000 * bytes) / link.bytesPerSecond;
     queuedBytes += bytes;
-    queue.push({ chunk, dueAt: idleAt + link.roundTripMs / 2 });
+    queue.push({ chunk, dueAt: lane.idleAt + link.roundTripMs / 2 });
     deliverDueChunks();
   }
 

@@ -8,8 +8,6 @@ export function adviseDumpJobs(notes: DumpJobNotes = {}, configuredJobs: number 
   if (configuredJobs === undefined) {
     if (notes.suggestedJobsUnused !== undefined)
       return advise`The dump could not use several connections: ${notes.suggestedJobsUnused}.`;
-    if (isLimited && notes.suggestedJobs !== undefined)
-      return advise`One connection limited that dump, so the next one uses up to ${notes.suggestedJobs}. Check again after it.`;
   } else if (configuredJobs > 1) {
     if (isLimited)
       return advise`That backup was taken before ${setting('dumpJobs')} was set, so check again after the next one.`;

@@ -73,14 +73,6 @@ export interface DumpJobNotes {
   readonly dumpJobsUnused?: string;
   /** Why a dump without `dumpJobs` could not use the connections that it would have chosen. */
   readonly suggestedJobsUnused?: string;
-  /** The number of connections for the next dump, unless `dumpJobs` is set. Absent for one. */
-  readonly suggestedJobs?: string;
-  /** With `suggestedJobs`: the bytes a second of the last dump over one connection. */
-  readonly speedAlone?: string;
-  /** How many dumps by ranges in a row have failed, or were no faster than one connection. */
-  readonly rangeSetbacks?: string;
-  /** How many of the next dumps use one connection for that reason. */
-  readonly rangePause?: string;
   /** `connection` if the dump mostly waited for its one connection, and could use more. */
   readonly limitedBy?: string;
 }

@@ -154,6 +154,6 @@ export const common = {
     .max(MAX_DUMP_JOBS)
     .optional()
     .describe(
-      'Number of connections over which each dump reads its large tables. Default: 1, or up to 8 if one connection has limited the previous dump',
+      'Number of connections over which each dump reads its large tables. Default: 1, or up to 8 if one connection is too slow',
     ),
 };

@@ -114,7 +114,8 @@ function createBufferPool(): Pick<BufferAccount, 'take' | 'recycle'> {
 
 let machineBytes: number | undefined;
 
-function readMachineBytes(): number {
+/** The memory of this machine or container. */
+export function readMachineBytes(): number {
   const containerBytes = process.constrainedMemory();
   return containerBytes > 0 ? Math.min(containerBytes, totalmem()) : totalmem();
 }

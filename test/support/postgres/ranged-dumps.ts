@@ -16,7 +16,12 @@ export interface MemoryDump {
   readonly notes: Readonly<Record<string, string>>;
 }
 
-export async function dumpByRanges(source: PostgresSource, options: Partial<DumpOptions> = {}): Promise<MemoryDump> {
+interface TestOptions extends Partial<DumpOptions> {
+  /** Stands between the dump and the memory that stores it. */
+  readonly delay?: (...stored: Parameters<DumpOptions['store']>) => AsyncIterable<Uint8Array>;
+}
+
+export async function dumpByRanges(source: PostgresSource, options: TestOptions = {}): Promise<MemoryDump> {
   let archive: Buffer = Buffer.alloc(0);
   const { notes } = await dumpDatabase(source, {
     environment: process.env,
@@ -24,8 +29,8 @@ export async function dumpByRanges(source: PostgresSource, options: Partial<Dump
     readPositions: async () => ({ status: 'unknown', reason: 'not asked' }),
     jobs: 3,
     rangeSizes: TINY_RANGES,
-    async store(dump) {
-      archive = await readAllBytes(dump);
+    async store(dump, rate) {
+      archive = await readAllBytes(options.delay?.(dump, rate) ?? dump);
       return {} as Artifact;
     },
     ...options,
@@ -55,7 +60,7 @@ export async function toScript(server: ThrowawayPostgres, archive: Buffer): Prom
 export async function compareWithPgDump(
   server: ThrowawayPostgres,
   source: PostgresSource,
-  options: Partial<DumpOptions> = {},
+  options: TestOptions = {},
 ): Promise<MemoryDump> {
   await using snapshot = await openSnapshot(parseConnection(source), { environment: process.env });
   const stock = await runStockTool(server, ['pg_dump', '-Fc', '-Z0', `--snapshot=${snapshot.id}`, source.url]);

@@ -10,10 +10,10 @@ import { CUSTOM_DUMP, type DumpOptions, dumpDatabase, type OpenedSnapshot } from
 import type { Protocol } from '#protocols/protocol.ts';
 import { createValidatingPositionReader } from '#protocols/readers/position-reader.ts';
 import { type StoreOptions, storeArtifact } from '#vault/transfer/artifact.ts';
+import { readMachineBytes } from '#vault/transfer/memory.ts';
 import type { CaptureControl, LocalCapture } from './captures.ts';
 import type { DatabaseHooks, PairedDumps } from './database-hooks.ts';
 import { openDumpSession, takeDumpSnapshot } from './dump-session.ts';
-import { readDumpPlan } from './previous-dump.ts';
 import { createSharedMomentError, type DumpStandby, dumpPreferringStandby, type TakeDump } from './standby-dumps.ts';
 
 /** The ports that captures need. */
@@ -70,6 +70,13 @@ export interface CapturedDatabase {
   readonly pairs?: PairedDumps | undefined;
 }
 
+/** A process with one dump over eight connections has about 300 MB. */
+const MIN_MEMORY_FOR_RANGES = 400e6;
+
+/** An earlier attempt may have been killed for lack of memory. */
+const mayAddConnections = ({ fence }: StorageOrder, concurrent: ConcurrentDumps | undefined): boolean =>
+  fence === 1 && readMachineBytes() >= MIN_MEMORY_FOR_RANGES * (1 + (concurrent?.server ?? 0));
+
 /**
  * Dumps a database into the vault, and reads its positions, keys and packages in the same snapshot. Used by self-hosted
  * backups and by the Fargate task.
@@ -82,7 +89,6 @@ export async function captureDatabase(
 ): Promise<Captured> {
   const { clock, env, ledger, dumper = PG_DUMP } = ports;
   const { component, role } = order;
-  const pace = bytesPerSecond === undefined ? {} : { bytesPerSecond };
   const readPositions = createValidatingPositionReader(protocol, order, registered);
   let inventory: Readonly<Record<string, string>> = {};
 
@@ -107,8 +113,7 @@ export async function captureDatabase(
       environment: env,
       clock,
       signal,
-      jobs,
-      readPlan: () => readDumpPlan(ports, order, progress),
+      jobs: jobs ?? (mayAddConnections(order, concurrent) ? undefined : 1),
       concurrent,
       onProgress: progress,
       ...(opened && { opened }),
@@ -121,8 +126,10 @@ export async function captureDatabase(
         inventory = (await ledger.queryNotes?.(query)) ?? {};
         return reading;
       },
-      store: (dump) => {
+      store: (dump, maxBytesPerSecond = Infinity) => {
         if (use === undefined) noteState();
+        const rate = Math.min(bytesPerSecond ?? Infinity, maxBytesPerSecond);
+        const pace = rate === Infinity ? {} : { bytesPerSecond: rate };
         return storeCaptureArtifact(ports, order, dump, { name: '.dump', content: dumper.content, ...pace, signal });
       },
     });

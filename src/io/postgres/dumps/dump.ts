@@ -9,7 +9,7 @@ import {
   MIN_RANGED_TABLE_BYTES,
   MIN_RANGED_TABLE_MULTIPLE,
 } from '#core/sets/dump-jobs.ts';
-import { addSetback, type DumpPlan, type DumpTimes, planNextDump, toPlanNotes } from '#core/sets/dump-plan.ts';
+import { type DumpTimes, MAX_DEFAULT_BYTES_PER_SECOND } from '#core/sets/dump-plan.ts';
 import { type Artifact, type Captured, CaptureFailed } from '#core/sets/receipts.ts';
 import { escapeInvisible } from '#core/text/printable.ts';
 import { type Connection, type PostgresSource, parseConnection } from '../connection.ts';
@@ -24,9 +24,17 @@ import {
 import { NOTES_UNREAD_NOTE, openSnapshot, type Snapshot } from '../sessions/snapshot.ts';
 import { extractVersion } from '../tool-folder.ts';
 import type { ToolOptions } from '../tools.ts';
+import { type JobChoice, JobsChanged, watchOneConnection, watchReaders } from './job-choice.ts';
 import { assertTablesUnchanged, checkSchemasUnchanged, explainDumpFailure } from './outdated-snapshot.ts';
 import { createDumpPrograms, startPgDump } from './programs.ts';
-import { findRangeObstacle, type RangeSizes, type StartedDump, switchToRanges } from './ranges/start.ts';
+import {
+  findRangeObstacle,
+  type RangeSizes,
+  type Readers,
+  readHead,
+  type StartedDump,
+  switchToRanges,
+} from './ranges/start.ts';
 import { createDumpReader } from './reader.ts';
 import { requireCompatiblePgDump } from './tool.ts';
 import { measureWaits, readSeconds, type Waits } from './waits.ts';
@@ -75,11 +83,12 @@ export interface DumpOptions extends ToolOptions {
   /** Reads the positions in the same snapshot, before the dump begins. */
   readonly readPositions: ReadPositions;
   /** Stores the dump. If the stream fails, store nothing. A chunk is valid until the next one is requested. */
-  readonly store: (dump: AsyncIterable<Uint8Array>) => Promise<Artifact>;
-  /** The number of connections that read large tables by ranges. With 1, `pg_dump` reads everything. */
+  readonly store: (dump: AsyncIterable<Uint8Array>, maxBytesPerSecond?: number) => Promise<Artifact>;
+  /**
+   * The number of connections that read large tables by ranges. With 1, `pg_dump` reads everything. Default: the dump
+   * starts with one, and changes to ranges if that is too slow.
+   */
   readonly jobs?: number | undefined;
-  /** Without `jobs`: what the earlier dumps suggest. Called only if ranges could be used. Default: one connection. */
-  readonly readPlan?: () => Promise<DumpPlan>;
   /** The other dumps for which connections must remain. Default: none. */
   readonly concurrent?: ConcurrentDumps | undefined;
   /** Default: sizes that suit tables of gigabytes. */
@@ -97,12 +106,10 @@ interface RangeState {
   isInUse: boolean;
   /** Why they have failed. All later attempts use one connection. */
   failure?: string;
-  /** Absent if `jobs` is set, or if the database cannot use ranges. */
-  plan?: DumpPlan;
 }
 
 /** The loss of a connection or a program. `pg_dump` alone has fewer of both, and none of them waits. */
-const RANGE_ERRORS = [DatabaseUnavailable, PostgresToolFailed, DumpCutShort, DumpDamaged];
+const RANGE_ERRORS = [JobsChanged, DatabaseUnavailable, PostgresToolFailed, DumpCutShort, DumpDamaged];
 
 /** A program's output can be long, and the manifest repeats each note. */
 const MAX_REASON_LENGTH = 600;
@@ -115,8 +122,8 @@ export const toReasonNote = (reason: string): string =>
  * Dumps a database and reads its positions, in one snapshot. Rejects with `BadPostgresSource`, `NoPostgresTools`,
  * `ReplicaSource`, a subclass of `CaptureFailed`, the error of `readPositions` or `store`, or the signal's reason.
  * Gives way to a statement that waits for its locks. No process is left running after a rejection.
- * Starts again if a table has changed, or with one connection if ranges have failed, so `readPositions` and `store` may
- * be called again.
+ * Starts again if a table has changed, or with another number of connections, so `readPositions` and `store` may be
+ * called again.
  */
 export async function dumpDatabase(source: PostgresSource, options: DumpOptions): Promise<Captured> {
   const { opened, signal, restartPausesMs = RESTART_PAUSES_MS } = options;
@@ -187,7 +194,8 @@ async function storeWithFallback(attempt: Attempt, options: DumpOptions): Promis
     } catch (error) {
       options.signal?.throwIfAborted();
       if (!ranges.isInUse || !isRangeError(error)) throw error;
-      ranges.failure = `the dump by ranges failed: ${getErrorMessage(error)}`;
+      ranges.failure =
+        error instanceof JobsChanged ? error.message : `the dump by ranges failed: ${getErrorMessage(error)}`;
 
       // oxlint-disable-next-line ledgerhold/no-dropped-failure -- the dump's own error is thrown instead
       const isSnapshotOpen = await snapshot.findChange('schemas').then(() => true, dropFailure(CaptureFailed));
@@ -203,7 +211,6 @@ async function storeWithFallback(attempt: Attempt, options: DumpOptions): Promis
   // The failed attempt has claimed that they were used.
   delete notes['dumpJobs'];
   Object.assign(notes, buildUnusedJobsNote(ranges.failure, options));
-  if (ranges.plan !== undefined) Object.assign(notes, toPlanNotes(addSetback(ranges.plan)));
   return artifact;
 }
 
@@ -211,7 +218,6 @@ async function storePgDumpOutput(
   { connection, snapshot, notes, ranges }: Attempt,
   options: DumpOptions,
 ): Promise<Artifact> {
-  const jobs = await chooseJobs(snapshot, ranges, options);
   const watch = new AbortController();
   void snapshot.watchForWaiter(watch.signal).then(async (gaveWay) => {
     if (gaveWay === undefined) return;
@@ -221,40 +227,76 @@ async function storePgDumpOutput(
   });
   const signal = AbortSignal.any([watch.signal, ...(options.signal ? [options.signal] : [])]);
 
-  const { environment, concurrent, rangeSizes: sizes } = options;
-  const request = { jobs, isSuggested: options.jobs === undefined, concurrent, sizes, snapshot };
+  const { environment, jobs, concurrent, rangeSizes: sizes } = options;
+  const hasJobs = jobs !== undefined && jobs > 1;
+  const couldUseMore = !hasJobs && ranges.failure === undefined && couldUseRanges(snapshot, options);
+  const createPrograms = (mayStall: boolean) =>
+    createDumpPrograms({ connection: { ...connection, mayStall }, snapshotId: snapshot.id, environment });
   // With ranges, every program waits while the output of another is stored.
-  const mayStall = jobs > 1 && findRangeObstacle(snapshot) === undefined;
-  const target = { connection: { ...connection, mayStall }, snapshotId: snapshot.id, environment };
-  const firstPgDump = createDumpPrograms(target);
-  const rangePrograms = createDumpPrograms(target);
-  const close = async () => void (await Promise.all([firstPgDump.close(), rangePrograms.close()]));
+  const firstPgDump = createPrograms(hasJobs && findRangeObstacle(snapshot) === undefined);
+  const programs = createPrograms(true);
+  const close = async () => void (await Promise.all([firstPgDump.close(), programs.close()]));
 
-  return withCloseOnAbortOrFinish({ close }, signal, async () => {
-    const output = await startPgDump(firstPgDump);
-    const started: StartedDump =
-      jobs > 1 ? await switchToRanges(output, { ...request, programs: rangePrograms }) : { archive: output };
+  const store: StoreDump = async ({ archive, readers }, onChunk, maxBytesPerSecond) => {
     signal.throwIfAborted();
-
-    const { readers, obstacle } = started;
     ranges.isInUse = readers !== undefined;
     if (readers !== undefined) {
       await firstPgDump.close();
       Object.assign(notes, { dumpJobs: String(readers.count) } satisfies DumpJobNotes);
     }
-    if (obstacle !== undefined) Object.assign(notes, buildUnusedJobsNote(obstacle, options));
 
     // Every program that reads rows now holds its locks.
     await assertTablesUnchanged(snapshot);
 
-    const measured: { times?: DumpTimes } = {};
-    const archive = measureDump(started, measured);
-    const artifact = await options.store(streamVerifiedDump(archive, snapshot, options, notes));
+    const measured = couldUseMore ? measureDump(archive, onChunk, readers === undefined ? notes : {}) : archive;
+    return options.store(streamVerifiedDump(measured, snapshot, options, notes), maxBytesPerSecond);
+  };
 
-    if (measured.times !== undefined && ranges.failure === undefined && couldUseRanges(snapshot, options))
-      Object.assign(notes, buildSpeedNotes(measured.times, jobs, ranges.plan));
-    return artifact;
+  return withCloseOnAbortOrFinish({ close }, signal, async () => {
+    const output = await startPgDump(firstPgDump);
+    if (jobs === undefined ? !couldUseMore : !hasJobs) return store({ archive: output });
+
+    const first = await readHead(output);
+    const request = { isSuggested: jobs === undefined, concurrent, sizes, snapshot, programs };
+    const startRanges = async (count: number): Promise<StartedDump> => {
+      const started = await switchToRanges(first, { ...request, jobs: count });
+      if (started.obstacle !== undefined) Object.assign(notes, buildUnusedJobsNote(started.obstacle, options));
+      return started;
+    };
+
+    if (jobs !== undefined) return store(await startRanges(jobs));
+    return storeAtUsefulSpeed({ archive: first.archive }, snapshot.bytes, { store, startRanges }, options);
   }).finally(() => watch.abort());
+}
+
+type OnChunk = (times: DumpTimes) => void | Promise<void>;
+type StoreDump = (dump: StartedDump, onChunk?: OnChunk, maxBytesPerSecond?: number) => Promise<Artifact>;
+
+/** The first `pg_dump` is given up only once the readers hold their locks, so a refused connection loses nothing. */
+async function storeAtUsefulSpeed(
+  first: StartedDump,
+  expectedBytes: number,
+  { store, startRanges }: { readonly store: StoreDump; startRanges(jobs: number): Promise<StartedDump> },
+  { onProgress }: DumpOptions,
+): Promise<Artifact> {
+  const choose = watchOneConnection(expectedBytes);
+  let next: (StartedDump & { readonly readers: Readers; readonly choice: JobChoice }) | undefined;
+
+  try {
+    return await store(first, async (times) => {
+      const choice = choose(times);
+      if (choice === undefined) return;
+      const { archive, readers } = await startRanges(choice.jobs);
+      if (readers === undefined) return;
+
+      next = { archive, readers, choice };
+      throw new JobsChanged('one is too slow');
+    });
+  } catch (error) {
+    if (next === undefined || !(error instanceof JobsChanged)) throw error;
+    onProgress?.({ bytes: 0, message: `starting again with ${next.readers.count} connections: ${error.message}` });
+    return store(next, watchReaders(next.readers, next.choice), MAX_DEFAULT_BYTES_PER_SECOND);
+  }
 }
 
 function couldUseRanges(snapshot: Snapshot, { rangeSizes }: DumpOptions): boolean {
@@ -262,44 +304,26 @@ function couldUseRanges(snapshot: Snapshot, { rangeSizes }: DumpOptions): boolea
   return snapshot.bytes >= minBytes && findRangeObstacle(snapshot) === undefined;
 }
 
-async function chooseJobs(snapshot: Snapshot, ranges: RangeState, options: DumpOptions): Promise<number> {
-  if (options.jobs !== undefined) return options.jobs;
-  if (options.readPlan === undefined || !couldUseRanges(snapshot, options)) return 1;
-
-  ranges.plan ??= await options.readPlan();
-  return ranges.plan.jobs;
-}
-
 function buildUnusedJobsNote(reason: string, { jobs }: DumpOptions): DumpJobNotes {
   const note = toReasonNote(reason);
   return jobs === undefined ? { suggestedJobsUnused: note } : { dumpJobsUnused: note };
 }
 
-/** Passes the archive on, and measures how long its consumer waits for it. */
+/** Passes the archive on, and measures how long its consumer waits for it. `doctor` reads the note. */
 async function* measureDump(
-  { archive, readers }: StartedDump,
-  measured: { times?: DumpTimes },
+  archive: AsyncIterable<Uint8Array>,
+  onChunk: OnChunk | undefined,
+  notes: Record<string, string>,
 ): AsyncGenerator<Uint8Array, void> {
-  const waits: Waits = { bytes: 0, seconds: 0 };
+  const waits: Waits = { bytes: 0, waitedSeconds: 0 };
   const startedAt = readSeconds();
-  yield* measureWaits(archive, waits);
+  for await (const chunk of measureWaits(archive, waits)) {
+    await onChunk?.({ ...waits, seconds: readSeconds() - startedAt });
+    yield chunk;
+  }
 
-  measured.times = {
-    bytes: waits.bytes,
-    seconds: readSeconds() - startedAt,
-    waitedSeconds: waits.seconds,
-    connectionSeconds: readers?.waits.seconds,
-  };
-}
-
-/** The next dump and `doctor` read these notes. */
-function buildSpeedNotes(times: DumpTimes, requestedJobs: number, plan: DumpPlan | undefined): DumpJobNotes {
-  const notes: DumpJobNotes = plan === undefined ? {} : toPlanNotes(planNextDump(plan, times));
-  if (requestedJobs > 1 || !isLimitedByConnection(times.waitedSeconds, times.seconds)) return notes;
-  if (notes.rangePause === undefined) return { ...notes, limitedBy: 'connection' };
-
-  const reason = 'the last backups that tried them have failed, or were no faster';
-  return { ...notes, suggestedJobsUnused: reason };
+  if (isLimitedByConnection(waits.waitedSeconds, readSeconds() - startedAt))
+    Object.assign(notes, { limitedBy: 'connection' } satisfies DumpJobNotes);
 }
 
 /**

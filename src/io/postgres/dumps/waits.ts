@@ -1,7 +1,7 @@
 /** The bytes that streams have delivered, and how long their consumers have waited for them. */
 export interface Waits {
   bytes: number;
-  seconds: number;
+  waitedSeconds: number;
 }
 
 export const readSeconds = (): number => performance.now() / 1000;
@@ -11,10 +11,10 @@ export async function* measureWaits(stream: AsyncIterable<Uint8Array>, waits: Wa
   let requestedAt = readSeconds();
 
   for await (const chunk of stream) {
-    waits.seconds += readSeconds() - requestedAt;
+    waits.waitedSeconds += readSeconds() - requestedAt;
     waits.bytes += chunk.length;
     yield chunk;
     requestedAt = readSeconds();
   }
-  waits.seconds += readSeconds() - requestedAt;
+  waits.waitedSeconds += readSeconds() - requestedAt;
 }

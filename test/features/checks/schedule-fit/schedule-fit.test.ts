@@ -90,8 +90,7 @@ describe('a backup', () => {
     [{ limitedBy: 'connection' }, { dumpJobs: 4 }, /before `dumpJobs` was set, so check again/],
     [{ limitedBy: 'connection' }, { rateLimit: 30e6 }, /Or raise `rateLimit`[^`]*$/],
     [{ dumpJobsUnused: 'the server is full' }, { dumpJobs: 4 }, /did not use `dumpJobs`: the server is full\.$/],
-    [{ limitedBy: 'connection', suggestedJobs: '8' }, {}, /the next one uses up to 8\. Check again after it\.$/],
-    [{ limitedBy: 'connection', suggestedJobs: '8' }, { dumpJobs: 1 }, /`dumpJobs: 4`/],
+    [{ limitedBy: 'connection' }, { dumpJobs: 1 }, /`dumpJobs: 4`/],
     [{ suggestedJobsUnused: 'the server is full' }, {}, /could not use several connections: the server is full\.$/],
     [{}, {}, /to 12 hours\.$/],
   ])('with the notes %j and %j is advised `dumpJobs` only if that helps', async (notes, settings, advice) => {

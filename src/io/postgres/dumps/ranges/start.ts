@@ -42,7 +42,7 @@ export interface RangeOptions extends JobRequest {
 /** The connections of a dump by ranges. */
 export interface Readers {
   readonly count: number;
-  /** Their sum, with those of the second `pg_dump`. It grows while the archive is read. */
+  /** Their sum. It grows while the archive is read. */
   readonly waits: Waits;
 }
 
@@ -64,32 +64,39 @@ export function findRangeObstacle({ connection, serverVersion, encoding }: Snaps
   return encoding === 'UTF8' ? undefined : `the database’s encoding is ${encoding}, not UTF8`;
 }
 
-/**
- * Takes the table of contents from a running `pg_dump`, and reads the large tables over `jobs` connections. If any
- * preparation fails, the result is that `pg_dump`'s own archive. Rejects only with the errors of `pgDump`.
- */
-export async function switchToRanges(pgDump: RemainingBytes, options: RangeOptions): Promise<StartedDump> {
-  const obstacle = findRangeObstacle(options.snapshot);
-  if (obstacle !== undefined) return { archive: pgDump, obstacle };
+/** A running `pg_dump`, whose table of contents has been read. */
+export interface FirstDump {
+  /** The whole archive. */
+  readonly archive: AsyncIterable<Uint8Array>;
+  /** Undefined if it has an unknown version. */
+  readonly head: ArchiveHead | undefined;
+  /** Everything that was read for the head. */
+  readonly bytes: Buffer;
+}
 
-  const { head, bytes } = await readHead(pgDump);
-  const fallback = { archive: prependChunk(bytes, pgDump) };
-  if (head === undefined) return { ...fallback, obstacle: 'the archive of this pg_dump cannot be read' };
+/**
+ * Reads the large tables over `jobs` connections, for the table of contents of the first `pg_dump`. If any preparation
+ * fails, the result is that `pg_dump`'s own archive.
+ */
+export async function switchToRanges({ archive, head, bytes }: FirstDump, options: RangeOptions): Promise<StartedDump> {
+  const obstacle = findRangeObstacle(options.snapshot);
+  if (obstacle !== undefined) return { archive, obstacle };
+  if (head === undefined) return { archive, obstacle: 'the archive of this pg_dump cannot be read' };
 
   try {
     const started = await startRanges(head, bytes, options);
     if (started !== undefined) return started;
 
     await options.programs.close();
-    return fallback;
+    return { archive };
   } catch (error) {
     await options.programs.close();
-    return { ...fallback, obstacle: getErrorMessage(error) };
+    return { archive, obstacle: getErrorMessage(error) };
   }
 }
 
-/** `bytes` is everything that was read. The stream stays open, even if its head is unreadable. */
-async function readHead(pgDump: RemainingBytes): Promise<{ head: ArchiveHead | undefined; bytes: Buffer }> {
+/** The stream stays open, even if its head is unreadable. */
+export async function readHead(pgDump: RemainingBytes): Promise<FirstDump> {
   const chunks: Buffer[] = [];
   async function* recordChunks(): AsyncGenerator<Uint8Array, void> {
     for (let next = await pgDump.next(); next.done !== true; next = await pgDump.next()) {
@@ -99,7 +106,8 @@ async function readHead(pgDump: RemainingBytes): Promise<{ head: ArchiveHead | u
   }
 
   const opened = await openCustomFormatArchive(recordChunks()).catch(ignoreError(UnsupportedDump));
-  return { head: opened?.head, bytes: Buffer.concat(chunks) };
+  const bytes = Buffer.concat(chunks);
+  return { archive: prependChunk(bytes, pgDump), head: opened?.head, bytes };
 }
 
 /** Resolves to undefined if the large tables have too little data. An error's message becomes the dump's obstacle. */
@@ -122,10 +130,10 @@ async function startRanges(
   await lockTables(leader, tables);
   await assertScannedByRange(leader, tables);
 
-  const waits: Waits = { bytes: 0, seconds: 0 };
+  const waits: Waits = { bytes: 0, waitedSeconds: 0 };
   const exclusions = tables.map(({ name }) => `--exclude-table-data=${name}`);
   const [rest, ...followers] = await Promise.all([
-    startPgDump(programs, exclusions).then((output) => openCustomFormatArchive(measureWaits(output, waits))),
+    startPgDump(programs, exclusions).then((output) => openCustomFormatArchive(output)),
     ...Array.from({ length: jobs - 1 }, () => openLockingReader(programs, tables)),
   ]);
 
