@@ -1,10 +1,11 @@
-/** What a dump has measured during some time. */
-export interface DumpTimes {
-  readonly bytes: number;
-  readonly seconds: number;
-  /** How long it has waited for data. For several connections, the sum of their times. */
-  readonly waitedSeconds: number;
+/** The bytes that streams have delivered, and the sum of the times for which their consumers have waited. */
+export interface Waits {
+  bytes: number;
+  waitedSeconds: number;
 }
+
+/** What one connection had achieved when it proved too slow, and how many should replace it. */
+export type JobChoice = Readonly<Record<'jobs' | 'bytesPerSecond' | 'bytes', number>>;
 
 const MAX_DEFAULT_JOBS = 8;
 
@@ -15,7 +16,7 @@ const MAX_DEFAULT_JOBS = 8;
 export const MAX_DEFAULT_BYTES_PER_SECOND = 64e6;
 
 /** A shorter time says little about a connection's speed. */
-export const MIN_SECONDS_TO_JUDGE = 5;
+const MIN_SECONDS_TO_JUDGE = 5;
 
 /** A shorter rest is not worth more connections. */
 const MIN_SECONDS_TO_ADD_JOBS = 60;
@@ -29,29 +30,46 @@ const MIN_SPEEDUP = 1.25;
 const countJobsAtSpeed = (bytesPerSecond: number): number =>
   Math.max(1, Math.min(MAX_DEFAULT_JOBS, Math.floor(MAX_DEFAULT_BYTES_PER_SECOND / bytesPerSecond)));
 
-/** The number of connections with which a dump over one should start again. With 1, it continues. */
-export function countUsefulJobs(recent: DumpTimes, secondsSoFar: number, bytesLeft: number): number {
-  if (recent.waitedSeconds < MIN_WAIT_SHARE_TO_ADD_JOBS * recent.seconds) return 1;
+/**
+ * Its function is given the totals of a dump over one connection, and chooses more at most once. It looks after 5, 10,
+ * 20 seconds and so on, each time at what has happened since. So a brief stall weighs ever less.
+ */
+export function watchOneConnection(expectedBytes: number): (waits: Waits, seconds: number) => JobChoice | undefined {
+  let last = { bytes: 0, waitedSeconds: 0, seconds: 0 };
+  let jobs = 1;
 
-  const speed = recent.bytes / recent.seconds;
-  // Starting again loses the work so far.
-  const hasFarToGo = bytesLeft / speed >= Math.max(MIN_SECONDS_TO_ADD_JOBS, 4 * secondsSoFar);
-  return hasFarToGo ? countJobsAtSpeed(speed) : 1;
+  return ({ bytes, waitedSeconds }, seconds) => {
+    if (jobs > 1 || seconds < Math.max(MIN_SECONDS_TO_JUDGE, 2 * last.seconds)) return undefined;
+    const bytesPerSecond = (bytes - last.bytes) / (seconds - last.seconds);
+    const waitShare = (waitedSeconds - last.waitedSeconds) / (seconds - last.seconds);
+    last = { bytes, waitedSeconds, seconds };
+
+    // Starting again loses the work so far.
+    const hasFarToGo = (expectedBytes - bytes) / bytesPerSecond >= Math.max(MIN_SECONDS_TO_ADD_JOBS, 4 * seconds);
+    if (hasFarToGo && waitShare >= MIN_WAIT_SHARE_TO_ADD_JOBS) jobs = countJobsAtSpeed(bytesPerSecond);
+    return jobs === 1 ? undefined : { jobs, bytesPerSecond, bytes };
+  };
 }
 
 /**
- * Whether `jobs` readers are better than one connection of `speedAlone` bytes a second. Undefined until they have read
- * enough to tell. Only their waits count, because they also stand still for a slow vault or a long range.
+ * Its function says whether the readers gain too little. It judges them once,
+ * beyond the part that the server has cached for the one connection. Only their `waits` count, because they also stand
+ * still for a slow vault or a long range.
  */
-export function areJobsUseful(
-  { bytes, waitedSeconds }: Omit<DumpTimes, 'seconds'>,
-  jobs: number,
-  speedAlone: number,
-): boolean | undefined {
-  const secondsOfWork = Math.max(waitedSeconds / jobs, bytes / MAX_DEFAULT_BYTES_PER_SECOND);
-  if (secondsOfWork < MIN_SECONDS_TO_JUDGE) return undefined;
+export function watchReaders(count: number, waits: Waits, alone: JobChoice): () => boolean {
+  let start: Waits = { bytes: 0, waitedSeconds: 0 };
+  let isJudged = false;
 
-  // Connections that share one limit slow each other down. A fast one was slow only for a while, as for many small tables.
-  const speedOfEach = bytes / waitedSeconds;
-  return jobs * speedOfEach >= MIN_SPEEDUP * speedAlone && countJobsAtSpeed(speedOfEach) > 1;
+  return () => {
+    if (isJudged) return false;
+    if (waits.bytes <= alone.bytes) start = { ...waits };
+    const [bytes, seconds] = [waits.bytes - start.bytes, waits.waitedSeconds - start.waitedSeconds];
+    isJudged = Math.max(seconds / count, bytes / MAX_DEFAULT_BYTES_PER_SECOND) >= MIN_SECONDS_TO_JUDGE;
+
+    // Connections that share one limit slow each other down. A fast one was slow only for a while, as for many small tables.
+    const speedOfEach = bytes / seconds;
+    return (
+      isJudged && (count * speedOfEach < MIN_SPEEDUP * alone.bytesPerSecond || countJobsAtSpeed(speedOfEach) === 1)
+    );
+  };
 }

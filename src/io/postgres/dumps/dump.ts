@@ -9,7 +9,7 @@ import {
   MIN_RANGED_TABLE_BYTES,
   MIN_RANGED_TABLE_MULTIPLE,
 } from '#core/sets/dump-jobs.ts';
-import { type DumpTimes, MAX_DEFAULT_BYTES_PER_SECOND } from '#core/sets/dump-plan.ts';
+import { MAX_DEFAULT_BYTES_PER_SECOND, type Waits, watchOneConnection, watchReaders } from '#core/sets/dump-plan.ts';
 import { type Artifact, type Captured, CaptureFailed } from '#core/sets/receipts.ts';
 import { escapeInvisible } from '#core/text/printable.ts';
 import { type Connection, type PostgresSource, parseConnection } from '../connection.ts';
@@ -24,20 +24,12 @@ import {
 import { NOTES_UNREAD_NOTE, openSnapshot, type Snapshot } from '../sessions/snapshot.ts';
 import { extractVersion } from '../tool-folder.ts';
 import type { ToolOptions } from '../tools.ts';
-import { type JobChoice, JobsChanged, watchOneConnection, watchReaders } from './job-choice.ts';
 import { assertTablesUnchanged, checkSchemasUnchanged, explainDumpFailure } from './outdated-snapshot.ts';
 import { createDumpPrograms, startPgDump } from './programs.ts';
-import {
-  findRangeObstacle,
-  type RangeSizes,
-  type Readers,
-  readHead,
-  type StartedDump,
-  switchToRanges,
-} from './ranges/start.ts';
+import { findRangeObstacle, type RangeSizes, readHead, type StartedDump, switchToRanges } from './ranges/start.ts';
 import { createDumpReader } from './reader.ts';
 import { requireCompatiblePgDump } from './tool.ts';
-import { measureWaits, readSeconds, type Waits } from './waits.ts';
+import { measureWaits, readSeconds } from './waits.ts';
 
 /** The content type (`Artifact.content`) stored for dumps in `pg_dump`'s custom format. */
 export const CUSTOM_DUMP = 'pg_dump-custom';
@@ -107,6 +99,9 @@ interface RangeState {
   /** Why they have failed. All later attempts use one connection. */
   failure?: string;
 }
+
+/** Ends a dump, which then starts again in the same snapshot, with another number of connections. */
+class JobsChanged extends Error {}
 
 /** The loss of a connection or a program. `pg_dump` alone has fewer of both, and none of them waits. */
 const RANGE_ERRORS = [JobsChanged, DatabaseUnavailable, PostgresToolFailed, DumpCutShort, DumpDamaged];
@@ -248,8 +243,14 @@ async function storePgDumpOutput(
     // Every program that reads rows now holds its locks.
     await assertTablesUnchanged(snapshot);
 
-    const measured = couldUseMore ? measureDump(archive, onChunk, readers === undefined ? notes : {}) : archive;
-    return options.store(streamVerifiedDump(measured, snapshot, options, notes), maxBytesPerSecond);
+    const waits = { bytes: 0, waitedSeconds: 0 };
+    const startedAt = readSeconds();
+    const measured = measureWaits(archive, waits, () => onChunk?.(waits, readSeconds() - startedAt));
+    const artifact = await options.store(streamVerifiedDump(measured, snapshot, options, notes), maxBytesPerSecond);
+
+    if (couldUseMore && !ranges.isInUse && isLimitedByConnection(waits.waitedSeconds, readSeconds() - startedAt))
+      Object.assign(notes, { limitedBy: 'connection' } satisfies DumpJobNotes);
+    return artifact;
   };
 
   return withCloseOnAbortOrFinish({ close }, signal, async () => {
@@ -269,7 +270,7 @@ async function storePgDumpOutput(
   }).finally(() => watch.abort());
 }
 
-type OnChunk = (times: DumpTimes) => void | Promise<void>;
+type OnChunk = (waits: Waits, seconds: number) => void | Promise<void>;
 type StoreDump = (dump: StartedDump, onChunk?: OnChunk, maxBytesPerSecond?: number) => Promise<Artifact>;
 
 /** The first `pg_dump` is given up only once the readers hold their locks, so a refused connection loses nothing. */
@@ -280,23 +281,27 @@ async function storeAtUsefulSpeed(
   { onProgress }: DumpOptions,
 ): Promise<Artifact> {
   const choose = watchOneConnection(expectedBytes);
-  let next: (StartedDump & { readonly readers: Readers; readonly choice: JobChoice }) | undefined;
+  let storeRanges: (() => Promise<Artifact>) | undefined;
 
-  try {
-    return await store(first, async (times) => {
-      const choice = choose(times);
-      if (choice === undefined) return;
-      const { archive, readers } = await startRanges(choice.jobs);
-      if (readers === undefined) return;
+  const changeIfSlow: OnChunk = async (waits, seconds) => {
+    const choice = choose(waits, seconds);
+    if (choice === undefined) return;
+    const { archive, readers } = await startRanges(choice.jobs);
+    if (readers === undefined) return;
 
-      next = { archive, readers, choice };
-      throw new JobsChanged('one is too slow');
-    });
-  } catch (error) {
-    if (next === undefined || !(error instanceof JobsChanged)) throw error;
-    onProgress?.({ bytes: 0, message: `starting again with ${next.readers.count} connections: ${error.message}` });
-    return store(next, watchReaders(next.readers, next.choice), MAX_DEFAULT_BYTES_PER_SECOND);
-  }
+    const gainTooLittle = watchReaders(readers.count, readers.waits, choice);
+    const assertGain: OnChunk = () => {
+      if (gainTooLittle()) throw new JobsChanged('several connections gain too little');
+    };
+    storeRanges = () => store({ archive, readers }, assertGain, MAX_DEFAULT_BYTES_PER_SECOND);
+    throw new JobsChanged(`starting again with ${readers.count} connections: one is too slow`);
+  };
+
+  return store(first, changeIfSlow).catch((error: unknown) => {
+    if (storeRanges === undefined || !(error instanceof JobsChanged)) throw error;
+    onProgress?.({ bytes: 0, message: error.message });
+    return storeRanges();
+  });
 }
 
 function couldUseRanges(snapshot: Snapshot, { rangeSizes }: DumpOptions): boolean {
@@ -307,23 +312,6 @@ function couldUseRanges(snapshot: Snapshot, { rangeSizes }: DumpOptions): boolea
 function buildUnusedJobsNote(reason: string, { jobs }: DumpOptions): DumpJobNotes {
   const note = toReasonNote(reason);
   return jobs === undefined ? { suggestedJobsUnused: note } : { dumpJobsUnused: note };
-}
-
-/** Passes the archive on, and measures how long its consumer waits for it. `doctor` reads the note. */
-async function* measureDump(
-  archive: AsyncIterable<Uint8Array>,
-  onChunk: OnChunk | undefined,
-  notes: Record<string, string>,
-): AsyncGenerator<Uint8Array, void> {
-  const waits: Waits = { bytes: 0, waitedSeconds: 0 };
-  const startedAt = readSeconds();
-  for await (const chunk of measureWaits(archive, waits)) {
-    await onChunk?.({ ...waits, seconds: readSeconds() - startedAt });
-    yield chunk;
-  }
-
-  if (isLimitedByConnection(waits.waitedSeconds, readSeconds() - startedAt))
-    Object.assign(notes, { limitedBy: 'connection' } satisfies DumpJobNotes);
 }
 
 /**

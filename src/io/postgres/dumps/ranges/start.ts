@@ -1,5 +1,6 @@
 import { getErrorMessage, ignoreError } from '#core/errors.ts';
 import { MIN_RANGED_TABLE_BYTES, MIN_RANGED_TABLE_MULTIPLE } from '#core/sets/dump-jobs.ts';
+import type { Waits } from '#core/sets/dump-plan.ts';
 import { prependChunk, type RemainingBytes } from '#io/streams/chunks.ts';
 import { UnsupportedDump } from '../../errors.ts';
 import type { Snapshot } from '../../sessions/snapshot.ts';
@@ -7,7 +8,7 @@ import { parseMajorVersion } from '../../tool-folder.ts';
 import { type ArchiveHead, findRawEncodingSql } from '../archive-toc.ts';
 import { openCustomFormatArchive } from '../open-archive.ts';
 import { type DumpPrograms, startPgDump } from '../programs.ts';
-import { measureWaits, type Waits } from '../waits.ts';
+import { measureWaits } from '../waits.ts';
 import { fitJobsToServer, type JobRequest } from './connections.ts';
 import { type RangeBuffers, type RangeReader, readRangesInOrder } from './in-order.ts';
 import { matchEntries, mergeArchive } from './merge.ts';
