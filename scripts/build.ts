@@ -12,6 +12,7 @@ const root = resolve(import.meta.dirname, '..');
 
 /** Packages that are bundled because they are small and nearly every command needs them. So are the development dependencies in `inlinedDependencies` of package.json, which are large. */
 const BUNDLED = new Set([
+  'age-encryption',
   'commander',
   'zod',
   'canonicalize',

@@ -4,6 +4,7 @@ import { isAbsolute, join } from 'node:path';
 
 /** The commands that also have a bundle of their own, with their modules. */
 export const QUICK_COMMANDS: ReadonlyMap<string, string> = new Map([
+  ['backup', './commands/sets/backup.ts'],
   ['list', './commands/sets/sets.ts'],
   ['status', './commands/sets/status.ts'],
 ]);

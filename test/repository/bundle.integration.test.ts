@@ -84,7 +84,7 @@ describe('the CLI’s bundle', () => {
 
   test.each([...QUICK_COMMANDS.keys()])('`%s` has the same options in its own bundle', (command) => {
     const complete = runWithHome('', 'help', command);
-    expect(complete.stdout).toContain('--vault');
+    expect(complete.stdout).toMatch(/--vault|--slot/);
     expect(runWithHome('', command, '--help')).toMatchObject({ status: 0, stdout: complete.stdout });
   });
 
