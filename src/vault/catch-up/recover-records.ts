@@ -10,8 +10,6 @@ export interface RecordContext {
   readonly choice: VersionChoice;
   readonly trust: Trust;
   readonly network: string;
-  /** When the vault began another history of backups. Deleted records from before that may cite the earlier one. */
-  readonly restartedAt?: Date | undefined;
 }
 
 /** We or the user delete these, so a deleted one stays deleted. */
@@ -34,13 +32,19 @@ export const isRecordKey = (key: string): boolean =>
 /**
  * Chooses the records of one folder, which no manifest cites. A key is written only while it is free, so a record is the
  * version that was written first, or first after a deletion. Resolves to the visible keys that have no valid version.
+ * `restart`: when the vault began another history of backups. Deleted records from before that may cite the earlier one.
  */
-export async function chooseRecords(context: RecordContext, keys: readonly string[]): Promise<string[]> {
+export async function chooseRecords(
+  context: RecordContext,
+  keys: readonly string[],
+  restart: Promise<Date | undefined>,
+) {
   const { choice } = context;
   const records = keys.filter((key) => isOpaque(key) || !key.endsWith('.sig'));
   const invalid: string[] = [];
-  let restartedAt = findFolder(keys[0] ?? '')?.citesManifests ? context.restartedAt : undefined;
-  for (const { key, isVisible, valid } of await mapConcurrent(records, (each) => readValidVersions(context, each))) {
+  const versions = await mapConcurrent(records, (each) => readValidVersions(context, each));
+  let restartedAt = findFolder(keys[0] ?? '')?.citesManifests ? await restart : undefined;
+  for (const { key, isVisible, valid } of versions) {
     const [newest] = valid;
     if (newest === undefined && isVisible) invalid.push(key);
     const isOfEarlierLog = restartedAt !== undefined && newest !== undefined && newest.version.modifiedAt < restartedAt;

@@ -5,6 +5,7 @@ import type { Manifest } from '#core/sets/manifest.ts';
 import type { ObjectVersion, Vault } from '#core/vault.ts';
 import { mapConcurrent } from '#io/async/map-concurrent.ts';
 import { matchesKeyFingerprint, toCanonicalPem } from '#io/crypto/signatures.ts';
+import { mapNodes } from '../access/concurrency.ts';
 import { type CitedObject, listCitedObjects } from '../files/cited-objects.ts';
 import { FORMAT_KEY, getFolder, getPublicKeyObjectKey, getTombstoneKey } from '../layout/layout.ts';
 import { parseKey } from '../layout/parse-key.ts';
@@ -49,11 +50,12 @@ export async function recoverBucket(bucket: Vault, request: RecoveryRequest): Pr
   await mapConcurrent(keys.filter(isKeyFile), (key) => chooseKeyFile(choice, key));
   const context = { choice, network, trust: await resolveTrustedKeys(choice.vault, request.publicKeys) };
   const groupByFolder = (isWanted: (key: string) => boolean) => Map.groupBy(keys.filter(isWanted), getFolder).values();
-  const logs = await mapConcurrent(groupByFolder(isManifestKey), (each) => recoverLog(context, each), 1);
-  const restartedAt = logs.flatMap((log) => log.restartedAt ?? []).sort((a, b) => b.getTime() - a.getTime())[0];
-  const chooseFolder = (each: readonly string[]) => chooseRecords({ ...context, restartedAt }, each);
+  // Logs and records are read side by side. `request.read` bounds the requests of all of them.
+  const readingLogs = mapNodes(groupByFolder(isManifestKey), (each) => recoverLog(context, each));
+  const restart = readingLogs.then((logs) => logs.flatMap((log) => log.restartedAt ?? []).sort((a, b) => +b - +a)[0]);
   const folders = groupByFolder((key) => isRecordKey(key) && !isKeyFile(key));
-  const ignored = (await mapConcurrent(folders, chooseFolder)).flat();
+  const choosing = mapConcurrent(folders, (each) => chooseRecords(context, each, restart));
+  const [logs, restartedAt, ignored] = await Promise.all([readingLogs, restart, choosing.then((each) => each.flat())]);
   const manifests = logs.flatMap((log) => log.manifests);
   // These are a vault's oldest files, so their locks end first.
   for (const signer of new Set(manifests.map(({ value }) => value.signer))) {

@@ -1,4 +1,5 @@
 import { describe, expect, test } from '@jest/globals';
+import { NodeName } from '#core/names.ts';
 import { toSlot } from '#core/time/schedule.ts';
 import type { Vault } from '#core/vault.ts';
 import { getProtocol } from '#protocols/registry.ts';
@@ -6,7 +7,7 @@ import { applyCatchUp } from '#vault/catch-up/apply.ts';
 import { carryOverForks } from '#vault/catch-up/carry-over.ts';
 import { planCatchUp } from '#vault/catch-up/plan.ts';
 import { recoverBucket } from '#vault/catch-up/recover.ts';
-import { readHistories } from '#vault/catch-up/versions.ts';
+import { readHistories, type VersionSource } from '#vault/catch-up/versions.ts';
 import { copyMissingVaultObjects } from '#vault/copies/copy-vault.ts';
 import { getManifestKey } from '#vault/layout/layout.ts';
 import { endorseKey, resolveTrustedKeys } from '#vault/logs/trust.ts';
@@ -77,6 +78,29 @@ async function recover(bucket: VersionedVault, options: Options = {}) {
   const leftOut = recovery.leftOut.map(({ backup, reason }) => `${backup} ${reason}`);
   return { ...recovery, vault, plan, status, kept, leftOut };
 }
+
+test('the logs of all nodes and the records are read side by side', async () => {
+  const bucket = new VersionedVault();
+  for (const node of ['toy-1', 'toy-2'])
+    await runToyBackup({ vault: bucket, keys, now: () => day(1) }, toSlot(day(1)), { node: NodeName.parse(node) });
+  const begun: string[] = [];
+  const read: VersionSource['read'] = (version) => {
+    begun.push(version.key);
+    return bucket.versions.read(version);
+  };
+  const request = { histories: await readHistories(bucket), read, time: Infinity, onUnreadable() {} };
+  await recoverBucket(bucket, { ...request, network: 'toy-net', publicKeys, signal });
+
+  // A signature is read only after its manifest has arrived.
+  const firstRound = begun
+    .slice(
+      0,
+      begun.findIndex((key) => /manifests.*\.sig$/.test(key)),
+    )
+    .join();
+  expect(firstRound).toMatch(/toy-2\/manifests/);
+  expect(firstRound).toMatch(/leases\/toy-2/);
+});
 
 const ATTACKS: Record<string, (bucket: VersionedVault) => Promise<void>> = {
   'is deleted': (bucket) => bucket.removeAll(),
