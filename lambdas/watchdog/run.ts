@@ -4,13 +4,15 @@ import { toAssessment } from '#core/checks/assessment.ts';
 import type { Assessment } from '#core/checks/findings.ts';
 import type { MessageFinding, Observation } from '#core/checks/messages.ts';
 import { createStackSetup, type Setup } from '#core/checks/remedy.ts';
-import { isOutage } from '#core/checks/results.ts';
+import { isOutage, raisesAlarm } from '#core/checks/results.ts';
 import type { WatchedNode } from '#core/checks/watched-node.ts';
 import { listData } from '#core/kinds/kinds.ts';
 import type { Gauges, Journal } from '#core/ports.ts';
 import type { InputOf, OutputOf } from '#core/step.ts';
+import type { Vault } from '#core/vault.ts';
 import { mapConcurrent } from '#io/async/map-concurrent.ts';
 import { memoizeFirstCall } from '#io/async/memoize.ts';
+import { readInOnePass } from '#vault/access/listing-cache.ts';
 import type { NodeLog } from '#vault/audit/backups.ts';
 import { listExistingNodes } from '#vault/audit/nodes.ts';
 import { createInspector, createNotSeenFromAwsFinding, type Inspector } from '#vault/checks/inspect.ts';
@@ -52,7 +54,8 @@ const RETENTION_GAUGES = {
 const CHECK_TIMEOUT_SECONDS = 120;
 
 export async function run(input: InputOf<typeof watchdog>, ports: WatchdogPorts): Promise<OutputOf<typeof watchdog>> {
-  if (input.test === undefined && input.listsTopics !== true) return watch(input, ports);
+  if (input.test === undefined && input.listsTopics !== true)
+    return readInOnePass(ports.vault, (view) => watch(input, ports, view));
 
   const test = input.test && (await ports.messenger?.sendTest(input.network, input.test.sender));
   const hasFailed = test !== undefined && test.outcome !== 'sent';
@@ -60,8 +63,12 @@ export async function run(input: InputOf<typeof watchdog>, ports: WatchdogPorts)
 }
 
 /** Runs the checks that need only the vault and AWS, and emits their gauges. What cannot be measured has no value. */
-async function watch(input: InputOf<typeof watchdog>, given: WatchdogPorts): Promise<OutputOf<typeof watchdog>> {
-  const rds = createSnapshotWatch(input, given);
+async function watch(
+  input: InputOf<typeof watchdog>,
+  given: WatchdogPorts,
+  view: Vault,
+): Promise<OutputOf<typeof watchdog>> {
+  const rds = createSnapshotWatch(input, { ...given, vault: view });
   const ports: WatchdogPorts = { ...given, gauges: rds.gauges };
   const { network, snapshots, ofNetwork, nodes } = input;
   const { vault, clock, gauges, journal } = ports;
@@ -71,24 +78,17 @@ async function watch(input: InputOf<typeof watchdog>, given: WatchdogPorts): Pro
   const readTrust = memoizeFirstCall<Trust>(async () =>
     resolveTrustedKeys(vault, [await ports.publicKeyPem(), ...(input.earlierKeys ?? [])]),
   );
-  const inspector = createInspector([...checked.values()], {
-    ...ports,
-    network,
-    now: clock.now(),
-    readTrust,
-    verifySnapshots: async (manifest) => [
-      ...(await rds.verify(manifest)),
-      ...listData(manifest, 'janitor').map(({ id }) => createNotSeenFromAwsFinding(id)),
-    ],
-    inspectSecret: ports.secretState,
-  });
-  const waitPorts = createWaitPorts(inspector, readTrust);
+  const checkPorts = { ...ports, network, now: clock.now(), readTrust, inspectSecret: ports.secretState };
+  const verifySnapshots: Inspector['verifySnapshots'] = async (manifest) => [
+    ...(await rds.verify(manifest)),
+    ...listData(manifest, 'janitor').map(({ id }) => createNotSeenFromAwsFinding(id)),
+  ];
+  const createWaits = (read: Vault): WaitPorts =>
+    createWaitPorts(createInspector([...checked.values()], { ...checkPorts, verifySnapshots, vault: read }), readTrust);
+  const looks = { cached: createWaits(view), uncached: createWaits(vault) };
+  const { inspector } = looks.uncached;
   const [seen] = await Promise.all([
-    mapConcurrent(
-      checked,
-      ([watched, node]) => watchNode(watched, node, waitPorts, ports, measurer, setup),
-      NODE_CONCURRENCY,
-    ),
+    mapConcurrent(checked, (each) => watchNode(...each, looks, ports, measurer, setup), NODE_CONCURRENCY),
     // A vault that was taken over has an earlier key.
     mapConcurrent(input.earlierKeys?.length ? checked.values() : [], (node) =>
       measurer.tryMeasure('DrillAge', { node: node.name }, () => emitWaitForFirstDrill(node, inspector, gauges)),
@@ -235,29 +235,40 @@ const toCheckedNode = ({
 async function watchNode(
   watched: WatchedNode,
   node: CheckedNode,
-  waitPorts: WaitPorts,
+  { cached, uncached }: Readonly<Record<'cached' | 'uncached', WaitPorts>>,
   ports: WatchdogPorts,
   { tryMeasure }: Measurer,
   setup: Setup,
 ): Promise<Assessment | undefined> {
   const { clock, gauges, journal } = ports;
-  const { inspector } = waitPorts;
-  const { network, now } = inspector;
+  const { network, now } = cached.inspector;
   const about = { node: node.name };
   // Query RDS even if the vault is unreadable.
   await tryMeasure('ReplicationFaults', about, () => emitRdsReplicationFaultCount(network, watched, ports));
-  const held = holdGauges(gauges, watched);
-  const hasBackups = await tryMeasure('RpoAge', about, () => emitBackupAge(watched, node, inspector, held));
-  const hasRuns = await tryMeasure('ScheduleSilence', about, () => emitRunTimes(node, inspector, held));
+
+  const look = async (waitPorts: WaitPorts) => {
+    const { inspector } = waitPorts;
+    const held = holdGauges(gauges, watched);
+    const hasBackups = await tryMeasure('RpoAge', about, () => emitBackupAge(watched, node, inspector, held));
+    const hasRuns = await tryMeasure('ScheduleSilence', about, () => emitRunTimes(node, inspector, held));
+    if (!hasBackups || !hasRuns) return { inspector, held };
+
+    const options = { clock, timeoutSeconds: CHECK_TIMEOUT_SECONDS };
+    const found = await mapConcurrent(createVaultCheckJobs(node, inspector), (job) => runCheckJob(job, options), 1);
+    const results = await addWaits(found, [node], waitPorts);
+    const recovery = [await inspector.readRecovery(node)];
+    return { inspector, held, assessment: toAssessment({ now, results, setup, skipped: [], recovery }) };
+  };
+
+  const first = await look(cached);
+  // A run may have written after a listing, so no alarm is raised on the cache's word.
+  const hasAlarm = first.assessment?.findings.some(raisesAlarm) === true;
+  const { inspector, held, assessment } = hasAlarm ? await look(uncached) : first;
   await tryMeasure('DrillAge', about, () => emitDrillOutcome(node, inspector, gauges));
-  if (!hasBackups || !hasRuns) {
+  if (assessment === undefined) {
     held.release();
     return undefined;
   }
-  const options = { clock, timeoutSeconds: CHECK_TIMEOUT_SECONDS };
-  const found = await mapConcurrent(createVaultCheckJobs(node, inspector), (job) => runCheckJob(job, options), 1);
-  const results = await addWaits(found, [node], waitPorts);
-  const assessment = toAssessment({ now, results, setup, skipped: [], recovery: [await inspector.readRecovery(node)] });
   held.release(assessment.findings);
   logAssessment(journal, assessment);
   const areSecretsChecked = !assessment.notChecked.some(({ id }) => id === 'secrets');

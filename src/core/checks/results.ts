@@ -221,6 +221,9 @@ export function replaceRefusedAdvice(results: readonly CheckResult[]): CheckResu
 export const isOutage = ({ severity, problem }: HealthFinding): boolean =>
   severity === 'unknown' && (problem === 'VaultUnavailable' || problem === 'CheckTimedOut');
 
+/** Whether a finding raises an alarm for something that was read. */
+export const raisesAlarm = (finding: HealthFinding): boolean => finding.alarm !== undefined && !isOutage(finding);
+
 /** Whether there are findings with this alarm, and all of them wait. */
 export function isAlarmWaiting(findings: readonly HealthFinding[], alarm: string): boolean {
   const own = findings.filter((each) => each.alarm === alarm);

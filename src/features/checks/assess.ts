@@ -3,7 +3,7 @@ import { usesFormerSecondVault } from '#config/aws/second-account.ts';
 import type { AnyNode } from '#config/nodes.ts';
 import { isUnderWay, type Maintenance } from '#core/alarms/maintenance.ts';
 import { toAssessment } from '#core/checks/assessment.ts';
-import type { Assessment, Recovery } from '#core/checks/findings.ts';
+import type { Assessment, HealthFinding, Recovery } from '#core/checks/findings.ts';
 import {
   type CheckInfo,
   type CheckResult,
@@ -17,7 +17,6 @@ import { mapConcurrent } from '#io/async/map-concurrent.ts';
 import { memoizeFirstCall } from '#io/async/memoize.ts';
 import { CheckTimedOut, withTimeLimit } from '#io/async/time-limit.ts';
 import { getProtocol } from '#protocols/registry.ts';
-import { withRequestLimit } from '#vault/access/request-limit.ts';
 import { listExistingNodes } from '#vault/audit/nodes.ts';
 import { createInspector, type Inspector, toRecovery } from '#vault/checks/inspect.ts';
 import { KEYS_CHECK } from '#vault/checks/keys.ts';
@@ -43,6 +42,7 @@ import { listConfiguredCheckedNodes } from './checked-nodes.ts';
 import { markFailedReads } from './failed-reads.ts';
 import { createJobRunner, type JobRunnerOptions, VAULT_TIMEOUT_SECONDS } from './job-runner.ts';
 import { openLiveNodes } from './nodes/live-nodes.ts';
+import { type Assess, assessInOnePass } from './one-pass.ts';
 import { ALL_CHECKS, createConfigCheckJobs } from './registry.ts';
 import { planRetiredChecks, type RetiredChecks } from './retired.ts';
 import { checkStateNotes } from './vault/state-notes.ts';
@@ -61,7 +61,7 @@ export interface AssessOptions extends Partial<JobRunnerOptions> {
   readonly watchedSince?: Date;
   /** The nodes for which the calling `serve` has not yet finished an attempt, each with the time of its start. */
   readonly queued?: ReadonlyMap<string, Date>;
-  /** Reads only some kept backups to find the KMS keys in use. For a caller that checks its own backups' keys. */
+  /** Reads only some kept backups to find the KMS keys in use. Never for a caller that raises alarms. */
   readonly samplesKeys?: boolean;
   /** For the probes. */
   readonly keys?: Pick<CheckContext, 'publicKeys' | 'decrypt'>;
@@ -75,34 +75,37 @@ const FILL_TIMEOUT_SECONDS = 3;
 export const assessNetwork = (ctx: VaultContext, options: AssessOptions = {}): Promise<Assessment> =>
   createAssessor(ctx, options)();
 
-/** Like `assessNetwork`, for a caller that polls. Every call reads the vault again, or shares `reads`. */
-export function createAssessor(
-  ctx: VaultContext,
-  options: AssessOptions = {},
-): (reads?: VaultReads) => Promise<Assessment> {
+/** Like `assessNetwork`, for a caller that polls. Every call reads the vault again. */
+export function createAssessor(ctx: VaultContext, options: AssessOptions = {}): () => Promise<Assessment> {
+  const assess = createSharingAssessor(ctx, options);
+  return () => assessInOnePass(ctx, assess, async (assessment) => assessment);
+}
+
+/** Like `createAssessor`, for a caller that shares its reads of the vault with the checks. */
+export function createSharingAssessor(ctx: VaultContext, options: AssessOptions): Assess {
   const runChecks = createCheckRunner(ctx, options);
   const configured = findContextOfVault(ctx);
   const mayBeInFill = configured !== undefined && configured.config.aws === undefined && ctx.filledView === undefined;
 
   // The service continues a fill itself.
-  if (!mayBeInFill || options.watchedSince !== undefined) return async (reads) => toAssessment(await runChecks(reads));
+  if (!mayBeInFill || options.watchedSince !== undefined)
+    return async (reads, only) => toAssessment(await runChecks(reads, only));
 
-  return async (shared) => {
-    const reads = shared ?? createVaultReads(await ctx.openVault(), ctx.clock.now());
+  return async (reads, only) => {
     const fill = await readOrElse(
       async () => withTimeLimit(FILL_TIMEOUT_SECONDS, ctx.signal, reads.readOpenFill),
       // oxlint-disable-next-line ledgerhold/no-dropped-failure -- the check of open recoveries reads it again
       () => undefined,
     );
     if (fill === undefined) {
-      const run = await runChecks(reads);
+      const run = await runChecks(reads, only);
       // A slow vault shows its fill only now.
       if (!run.results.some(({ findings }) => findings.some(isOpenFill))) return toAssessment(run);
     }
 
     const { checkDuringFill } = await import('./open-fill.ts');
     const runOn = (filled?: Context) =>
-      filled === undefined ? runChecks(reads) : createCheckRunner(filled, options)();
+      filled === undefined ? runChecks(reads, only) : createCheckRunner(filled, options)(undefined, only);
     return toAssessment(await checkDuringFill(configured, reads, runOn));
   };
 }
@@ -111,7 +114,7 @@ export function createAssessor(
 export function createCheckRunner(
   base: VaultContext,
   options: AssessOptions,
-): (reads?: VaultReads) => Promise<CheckRun> {
+): (reads?: VaultReads, only?: readonly HealthFinding[]) => Promise<CheckRun> {
   const { clock, signal } = base;
   const {
     timeoutSeconds = NODE_TIMEOUT_SECONDS,
@@ -126,11 +129,10 @@ export function createCheckRunner(
   // Every running check listens to it.
   setMaxListeners(0, signal);
 
-  return async (shared) => {
-    const now = shared?.now ?? clock.now();
-    const vault = withRequestLimit(await base.openVault());
+  return async (shared, only) => {
+    const reads = shared ?? createVaultReads(await base.openVault(), clock.now());
+    const { vault, now } = reads;
     const openVault = async () => vault;
-    const reads = shared ?? createVaultReads(vault, now);
     const network = ctx?.config.network ?? (await readVaultFormat(vault))?.network ?? '';
     // Without a config, the vault's folders say which nodes there are.
     const all: CheckedNode[] = await (ctx
@@ -202,7 +204,9 @@ export function createCheckRunner(
       { check: MAINTENANCE_CHECK, subject: network, run: checkMaintenance },
     ];
     if (ctx === undefined && all.length === 0) jobs.push(createEmptyVaultJob(vault.url));
-    const found = await runJobs(jobs.filter(({ check }) => reach.includes(check.needs)));
+    const isWanted = ({ check, subject }: CheckJob): boolean =>
+      only?.some((each) => each.id === check.id && [each.subject, network].includes(subject)) ?? true;
+    const found = await runJobs(jobs.filter((job) => reach.includes(job.check.needs) && isWanted(job)));
     const ofRetired = await runJobs(retired.jobs);
     const seconds = options.deadlineSeconds ?? VAULT_TIMEOUT_SECONDS;
     const withWaits = withTimeLimit(seconds, signal, () => addWaits(found, selected, waitPorts));
@@ -212,6 +216,8 @@ export function createCheckRunner(
       reachable: listNodesBackedUpHere(ctx, selected, maintenance),
       isPatient: timeoutSeconds >= NODE_TIMEOUT_SECONDS,
     });
+    if (only !== undefined) return { now, results, skipped: [], recovery: [] };
+
     const hasRun = new Set(results.map(({ check }) => check.id));
     // Without a config, nothing says which of the other checks apply.
     const applicable = ctx

@@ -1,5 +1,4 @@
 import type { Assessment } from '#core/checks/findings.ts';
-import { isOutage } from '#core/checks/results.ts';
 import type { Vault } from '#core/vault.ts';
 import { createListingCache } from '#vault/access/listing-cache.ts';
 import { withRequestLimit } from '#vault/access/request-limit.ts';
@@ -10,7 +9,8 @@ import { findHeadSeq, HISTORY, SETS } from '#vault/logs/manifest-log.ts';
 import type { ChainBackupStatus } from '../backup/chain/status.ts';
 import type { NodeBackupStatus } from '../backup/node-status.ts';
 import type { VaultContext } from '../shared/context.ts';
-import { type AssessOptions, createAssessor } from './assess.ts';
+import { type AssessOptions, createSharingAssessor } from './assess.ts';
+import { listAlarms } from './one-pass.ts';
 import { createVaultReads } from './vault-reads.ts';
 
 /** Damage that no listing shows, or in a node's older records, goes unseen for this long. */
@@ -26,7 +26,7 @@ export function createCachedAssessor(
 ): () => Promise<Assessment> {
   const { vault: cached, runPass, forgetDocuments } = createListingCache(ctx.vault);
   const vault = withRequestLimit(cached);
-  const assess = createAssessor({ ...ctx, openVault: async () => vault }, options);
+  const assess = createSharingAssessor({ ...ctx, openVault: async () => vault }, options);
   const idleNodes = new Map<string, NodeBackupStatus>();
   const idleChains = new Map<string, ChainBackupStatus>();
   const chains = new Map<string, { readonly state: ListedChainState; readonly at: number }>();
@@ -56,7 +56,7 @@ export function createCachedAssessor(
     if (listAlarms(assessment).some((each) => !alarms.includes(each))) {
       cachedSince = 0;
       chains.clear();
-      assessment = await assess();
+      assessment = await assess(createVaultReads(vault, ctx.clock.now()));
     }
     alarms = listAlarms(assessment);
     return assessment;
@@ -83,6 +83,3 @@ async function isCurrent(vault: Vault, node: string, { head, last }: ListedChain
   if (last === undefined || head?.value.seq !== (await findHeadSeq(vault, HISTORY, node))) return false;
   return (await vault.stat(getChainFileKey(node, last.value.file.name)))?.size === last.value.file.size;
 }
-
-const listAlarms = ({ findings }: Assessment): string[] =>
-  findings.flatMap((each) => (each.alarm && !isOutage(each) ? `${each.subject} ${each.id} ${each.alarm}` : []));

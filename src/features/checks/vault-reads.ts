@@ -16,6 +16,7 @@ export function createVaultReads(given: Vault, now: Date, readChain?: (node: str
   const readState = memoize(readChain ?? ((node: string) => readChainState(vault, node)));
   const readRegistry = memoizeFirstCall(() => readMembers(vault));
   return {
+    vault,
     now,
     readNodeStatus: memoize((node: string) => readNodeBackupStatus(vault, node, now)),
     readChainState: readState,

@@ -1,91 +1,81 @@
-import type { StoredObject, Vault } from '#core/vault.ts';
+import type { Vault } from '#core/vault.ts';
 import { FORMAT_KEY } from '../layout/layout.ts';
 import { type CachedView, createCachedView } from './cached-view.ts';
+import { type Listing, shareListings } from './shared-listings.ts';
 
-/** Saves requests for a reader that makes the same pass over a bucket again and again. */
+/** Saves requests for a reader that makes a pass over a vault, once or again and again. */
 export interface ListingCache {
   readonly vault: CachedView;
   /**
-   * During `work`, each folder is listed once, and a document is not fetched again if this pass's listing shows its old
-   * size and date. `format.json` never changes, so it needs no listing. At other times, `vault` caches nothing.
+   * During `work`, nothing is listed or fetched twice. A later pass reuses a document if its listing shows the old size
+   * and date. `format.json` never changes, so it needs no listing. At other times, `vault` caches nothing.
    */
   runPass<T>(work: () => Promise<T>): Promise<T>;
   forgetDocuments(): void;
 }
 
-/** The first page of a listing. With `last`, more keys may follow that one. */
-interface Listing {
-  readonly prefix: string;
-  readonly after: string;
-  readonly page: Promise<{ readonly objects: readonly StoredObject[]; readonly last?: string }>;
-}
+type Documents = Map<string, Promise<Uint8Array | undefined>>;
 
-const PAGE_SIZE = 1000;
-/** One listing of an attempt's folder stands in for all its receipts. */
-const ATTEMPT_PREFIX = /^sets\/[^/]+\/runs\/[^/]+\/\d+\//;
 /** Reads become overdue over weeks, so the listing of their register lasts as long as the documents. */
 const READ_REGISTER_PREFIX = /^evidence\/[^/]+\.reads\/$/;
 
 export function createListingCache(vault: Vault): ListingCache {
-  const documents = new Map<string, Promise<Uint8Array | undefined>>();
-  const lastingListings = new Set<Listing>();
-  let listings: Listing[] | undefined;
+  const documents: Documents = new Map();
+  let listings = new Set<Listing>();
+  let reader: Pick<Vault, 'get' | 'list' | 'stat'> = vault;
 
-  const listOnce = (prefix: string, after = '', size = PAGE_SIZE): Listing['page'] => {
-    const known = listings?.find((each) => each.prefix === prefix && each.after <= after);
-    const page = known?.page ?? readPage(vault.list(prefix, after, size), size);
-    if (known !== undefined || listings === undefined) return page;
+  const beginPass = (): typeof reader => {
+    listings = new Set(listings.values().filter(({ prefix }) => READ_REGISTER_PREFIX.test(prefix)));
+    const { list, lookUp, stat } = shareListings(vault, listings);
+    const ofPass: Documents = new Map();
 
-    const listing = { prefix, after, page };
-    listings.push(listing);
-    if (READ_REGISTER_PREFIX.test(prefix)) {
-      lastingListings.add(listing);
-      page.catch(() => lastingListings.delete(listing));
-    }
-    return page;
+    const getIfChanged: Vault['get'] = async (key, limit) => {
+      const object = await lookUp(key);
+      const isLasting = key === FORMAT_KEY || (object !== undefined && !Number.isNaN(object.modifiedAt.getTime()));
+      return isLasting
+        ? readOnce(documents, [object ?? key, limit], () => vault.get(key, limit))
+        : vault.get(key, limit);
+    };
+    const get: Vault['get'] = (key, limit) => readOnce(ofPass, [key, limit], () => getIfChanged(key, limit));
+    return { get, list, stat };
   };
-  /** Undefined if no listing of this pass covers the key. */
-  const lookUp = async (key: string): Promise<{ readonly object: StoredObject | undefined } | undefined> => {
-    const [attempt] = ATTEMPT_PREFIX.exec(key) ?? [];
-    if (listings !== undefined && attempt !== undefined) await listOnce(attempt);
-    for (const { page } of listings?.filter(({ prefix, after }) => key.startsWith(prefix) && key > after) ?? []) {
-      const { objects, last = key } = await page;
-      if (key <= last) return { object: objects.find((each) => each.key === key) };
-    }
-    return undefined;
-  };
-  const get: Vault['get'] = async (key, limit) => {
-    const { object } = (await lookUp(key)) ?? {};
-    const isListed = object !== undefined && !Number.isNaN(object.modifiedAt.getTime());
-    if (!isListed && !(key === FORMAT_KEY && listings !== undefined)) return vault.get(key, limit);
-    const version = JSON.stringify([object ?? key, limit]);
-    const bytes = documents.getOrInsertComputed(version, () => vault.get(key, limit));
-    const forget = () => documents.delete(version);
-    bytes.then((found) => found ?? forget(), forget);
-    return bytes;
-  };
-  async function* list(prefix: string, after = '', expected?: number): AsyncGenerator<StoredObject> {
-    const { objects, last } = await listOnce(prefix, after, expected);
-    yield* objects.filter(({ key }) => key > after);
-    if (last !== undefined) yield* last > after ? vault.list(prefix, last) : vault.list(prefix, after, expected);
-  }
+
   return {
-    vault: createCachedView(vault, { get, list, stat: async (key) => (await lookUp(key))?.object ?? vault.stat(key) }),
+    vault: createCachedView(vault, {
+      get: (...args) => reader.get(...args),
+      list: (...args) => reader.list(...args),
+      stat: (key) => reader.stat(key),
+    }),
     runPass: (work) => {
-      listings = [...lastingListings];
-      return work().finally(() => {
-        listings = undefined;
-      });
+      reader = beginPass();
+      return work().finally(() => (reader = vault));
     },
     forgetDocuments: () => {
       documents.clear();
-      lastingListings.clear();
+      listings = new Set();
     },
   };
 }
 
-async function readPage(listing: AsyncIterable<StoredObject>, size: number): Listing['page'] {
-  const objects: StoredObject[] = [];
-  for await (const object of listing) if (objects.push(object) === size) return { objects, last: object.key };
-  return { objects };
+/** Other modules remember by a vault's identity where its logs end, so each vault has one view. */
+const cachesOfSinglePasses = new WeakMap<Vault, ListingCache>();
+
+/** Gives `work` a view that reads and lists nothing twice. It answers nothing from before this call. */
+export function readInOnePass<T>(vault: Vault, work: (view: CachedView) => Promise<T>): Promise<T> {
+  const cache = cachesOfSinglePasses.getOrInsertComputed(vault, createListingCache);
+  cache.forgetDocuments();
+  return cache.runPass(() => work(cache.vault)).finally(cache.forgetDocuments);
+}
+
+/** Keeps neither a failure nor an absence. */
+function readOnce(
+  known: Documents,
+  identity: unknown[],
+  read: () => ReturnType<Vault['get']>,
+): ReturnType<typeof read> {
+  const id = JSON.stringify(identity);
+  const bytes = known.getOrInsertComputed(id, read);
+  const forget = () => known.delete(id);
+  bytes.then((found) => found ?? forget(), forget);
+  return bytes;
 }

@@ -1,5 +1,5 @@
 import { dropFailure } from '#core/errors.ts';
-import { type Vault, VaultUnavailable, type VaultVersions } from '#core/vault.ts';
+import { type StoredObject, type Vault, VaultUnavailable, type VaultVersions } from '#core/vault.ts';
 import { mapConcurrent } from '#io/async/map-concurrent.ts';
 import { memoize } from '#io/async/memoize.ts';
 import { parseKeyNumber } from '../layout/layout.ts';
@@ -50,6 +50,12 @@ export const listKeys = (vault: Vault, prefix: string): Promise<string[]> =>
 /** The keys of the numbered documents under a prefix, ascending, without their signatures. */
 export const listNumberedKeys = async (vault: Vault, prefix: string): Promise<string[]> =>
   (await listKeys(vault, prefix)).filter((key) => parseKeyNumber(key) !== undefined);
+
+/** Answers a listing from objects in ascending order of their keys. */
+export async function* listSorted(objects: readonly StoredObject[], prefix: string, startAfter = '') {
+  const start = findFirstIndex(objects, ({ key }) => key >= prefix && key > startAfter);
+  for (let at = start; objects[at]?.key.startsWith(prefix); at += 1) yield objects[at] as StoredObject;
+}
 
 /** Binary search. `isReached` must be true for every item after the first one for which it is true. */
 export function findFirstIndex<T>(sorted: readonly T[], isReached: (item: T) => boolean): number {

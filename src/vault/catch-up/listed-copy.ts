@@ -1,7 +1,7 @@
-import type { StoredObject, Vault } from '#core/vault.ts';
+import type { Vault } from '#core/vault.ts';
 import { type CachedView, createCachedView } from '../access/cached-view.ts';
 import { readSmallObject } from '../access/get-small.ts';
-import { findFirstIndex } from '../access/listing.ts';
+import { listSorted } from '../access/listing.ts';
 import { createReadOnce, MAX_KEPT_OBJECT_BYTES } from '../copies/read-once.ts';
 import type { Histories } from './versions.ts';
 
@@ -21,20 +21,12 @@ export async function viewListedCopy(copy: Vault): Promise<CachedView> {
     read,
     get: (key, limit) => readSmallObject(read, key, limit),
     stat: async (key) => byKey.get(key) ?? copy.stat(key),
-    list: createListing(objects),
+    list: (prefix, after) => listSorted(objects, prefix, after),
   });
 }
 
 /** Answers a vault's listings from the one that was made of its versions. */
 export function viewListedVault(vault: Vault, histories: Histories): CachedView {
   const objects = [...histories.values()].flatMap(([newest]) => (newest?.isDeleteMarker === false ? newest : []));
-  return createCachedView(vault, { list: createListing(objects) });
-}
-
-/** `objects` are in ascending order of their keys. */
-function createListing(objects: readonly StoredObject[]): Vault['list'] {
-  return async function* (prefix, startAfter = '') {
-    const start = findFirstIndex(objects, ({ key }) => key >= prefix && key > startAfter);
-    for (let at = start; objects[at]?.key.startsWith(prefix); at += 1) yield* objects.slice(at, at + 1);
-  };
+  return createCachedView(vault, { list: (prefix, after) => listSorted(objects, prefix, after) });
 }

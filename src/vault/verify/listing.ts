@@ -4,7 +4,7 @@ import type { StoredObject, Vault } from '#core/vault.ts';
 import type { Checkpoint } from '#core/verify/checkpoint.ts';
 import { mapConcurrent } from '#io/async/map-concurrent.ts';
 import { type CachedView, createCachedView } from '../access/cached-view.ts';
-import { findFirstIndex } from '../access/listing.ts';
+import { listSorted } from '../access/listing.ts';
 import {
   getChainManifestsPrefix,
   getChainPrefix,
@@ -55,20 +55,12 @@ export async function createCachedDocumentListing(vault: Vault): Promise<Listing
     ]);
   });
   objects.sort((a, b) => (a.key < b.key ? -1 : 1));
-  return { vault: withCachedListing(vault, objects), objects };
+  const list: Vault['list'] = (prefix, after) =>
+    LISTED.test(prefix) ? listSorted(objects, prefix, after) : vault.list(prefix, after);
+  return { vault: createCachedView(vault, { list }), objects };
 }
 
 const LISTED = /^(leases|drills|members|deliveries|proofs|chain)\/|^sets\/[^/]+\/(manifests|tombstones)\//;
-
-function withCachedListing(vault: Vault, objects: readonly StoredObject[]): CachedView {
-  async function* list(prefix: string, startAfter = ''): AsyncGenerator<StoredObject> {
-    const start = findFirstIndex(objects, ({ key }) => key >= prefix && key > startAfter);
-    for (let at = start; objects[at]?.key.startsWith(prefix); at += 1) yield objects[at] as StoredObject;
-  }
-  return createCachedView(vault, {
-    list: (prefix, startAfter) => (LISTED.test(prefix) ? list(prefix, startAfter) : vault.list(prefix, startAfter)),
-  });
-}
 
 /** Hashes the names, sizes and times of the documents modified up to a time (default: all). Undefined if none. */
 export function computeListingDigest(

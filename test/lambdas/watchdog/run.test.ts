@@ -1,4 +1,4 @@
-import { describe, expect, test } from '@jest/globals';
+import { describe, expect, jest, test } from '@jest/globals';
 import { buildSnapshotId } from '#core/aws/deployed-names.ts';
 import { WatchedNode } from '#core/checks/watched-node.ts';
 import { NetworkName, NodeName, Sha256, toInstant } from '#core/names.ts';
@@ -97,6 +97,36 @@ const seal = (vault: WatchedVault, node: string, slot: string, minutes = 1) =>
 const SLOT = '2026-11-01T08:00:00Z';
 
 describe('one watchdog run', () => {
+  test('twenty nodes in RDS take at most eight listings each', async () => {
+    const vault = new WatchedVault();
+    const nodes = Array.from({ length: 20 }, (_, n) => `toy-${n}`);
+    for (const node of nodes) await seal(vault, node, SLOT);
+    const list = jest.spyOn(vault, 'list');
+
+    expect(await fixture(vault).turn(nodes)).toEqual({ watched: 20, unreadable: 0 });
+    expect(list.mock.calls.length).toBeLessThanOrEqual(160);
+  });
+
+  test.each([
+    ['only the first listing lacks is no damage', 1, 0],
+    ['is really gone is damage', Infinity, 1],
+  ])('a file that %s', async (_, staleListings, damages) => {
+    const vault = new WatchedVault();
+    await seal(vault, 'toy-1', SLOT);
+    const [key = '', bytes = new Uint8Array()] = [...vault.objects].find(([each]) => each.endsWith('app.bin')) ?? [];
+    const list = vault.list.bind(vault);
+    let listings = 0;
+    vault.objects.delete(key);
+    jest.spyOn(vault, 'list').mockImplementation((prefix, after) => {
+      if (prefix.includes('/runs/') && ++listings > staleListings) vault.objects.set(key, bytes);
+      return list(prefix, after);
+    });
+
+    const { values, turn } = fixture(vault);
+    await turn(['toy-1']);
+    expect(values.get('Damages toy-1')).toBe(damages);
+  });
+
   test('monitoring on AWS measures possible data loss as the time since the last backup started', async () => {
     const vault = new WatchedVault();
     await seal(vault, 'toy-1', SLOT);

@@ -1,5 +1,5 @@
 import { expect, test } from '@jest/globals';
-import { createListingCache } from '#vault/access/listing-cache.ts';
+import { createListingCache, readInOnePass } from '#vault/access/listing-cache.ts';
 import { CountingVault } from '../../fakes/counting-vault.ts';
 
 test.each([1, 3, 5, 9])('cached listings are complete after a first page of %i keys', async (expected) => {
@@ -30,4 +30,19 @@ test('passes share format.json once it exists, until the documents are forgotten
   expect(await readFormat()).toBe(2);
   forgetDocuments();
   expect(await readFormat()).toBeUndefined();
+});
+
+test('a single pass reads a document once, and the next sees that it has changed without a new size or date', async () => {
+  const stored = new CountingVault();
+  stored.overwrite('a/1', Buffer.from('old'));
+  const readTwice = () =>
+    readInOnePass(stored, async (view) => {
+      await Array.fromAsync(view.list('a/'));
+      await view.get('a/1');
+      return Buffer.from((await view.get('a/1')) ?? []).toString();
+    });
+
+  expect(await stored.count(readTwice)).toBe(2);
+  stored.objects.set('a/1', Buffer.from('rot'));
+  expect(await readTwice()).toBe('rot');
 });

@@ -2,8 +2,9 @@ import { isChainNode } from '#config/order.ts';
 import type { Assessment } from '#core/checks/findings.ts';
 import { isColdFinding } from '#core/verify/cold.ts';
 import type { UnreadableMember } from '#vault/members/members.ts';
-import { createAssessor } from '../../checks/assess.ts';
-import { createVaultReads } from '../../checks/vault-reads.ts';
+import { createSharingAssessor } from '../../checks/assess.ts';
+import { assessInOnePass } from '../../checks/one-pass.ts';
+import type { VaultReads } from '../../checks/vault-reads.ts';
 import { type JudgedMember, judgeMembers } from '../../members/standing.ts';
 import type { Context } from '../../shared/context.ts';
 import { areVaultsOnThisMachine, isNetworkMount } from '../../shared/inventory/vault-place.ts';
@@ -41,17 +42,20 @@ const QUICK_TIMEOUT_SECONDS = 3;
 
 /**
  * Its function reads the backup status of every node, chain and member, and runs the checks. Running nodes are queried
- * only once a minute. `isThorough` waits longer for them.
+ * only once a minute. `isThorough` waits longer for them, and reads the keys of every kept backup.
  */
 export function createNetworkStatusReader(ctx: Context, { isThorough = false } = {}): () => Promise<NetworkStatus> {
   const { config } = ctx;
   const readExternalState = createCachedExternalStateReader(ctx);
-  const assess = createAssessor(ctx, isThorough ? {} : { timeoutSeconds: QUICK_TIMEOUT_SECONDS });
-  return async () => {
-    const vault = await ctx.openVault();
-    const now = ctx.clock.now();
-    const reads = createVaultReads(vault, now);
-    const assessment = await addLocks(ctx, await assess(reads));
+  const assess = createSharingAssessor(
+    ctx,
+    isThorough ? {} : { timeoutSeconds: QUICK_TIMEOUT_SECONDS, samplesKeys: true },
+  );
+
+  const describe = async (checked: Assessment, reads: VaultReads): Promise<NetworkStatus> => {
+    const { vault, now } = reads;
+    const cached = { ...ctx, openVault: async () => vault };
+    const assessment = await addLocks(cached, checked);
     const [statuses, copies, otherNodes] = await Promise.all([
       readNodeStatuses(ctx, assessment, reads, readExternalState),
       readCopies(ctx, vault),
@@ -83,6 +87,7 @@ export function createNetworkStatusReader(ctx: Context, { isThorough = false } =
       assessment,
     };
   };
+  return () => assessInOnePass(ctx, assess, describe);
 }
 
 async function isOnOneMachine(ctx: Context, members: readonly JudgedMember['status'][]): Promise<boolean> {

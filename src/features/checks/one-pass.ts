@@ -1,0 +1,38 @@
+import type { Assessment, HealthFinding } from '#core/checks/findings.ts';
+import { raisesAlarm } from '#core/checks/results.ts';
+import { readInOnePass } from '#vault/access/listing-cache.ts';
+import type { VaultContext } from '../shared/context.ts';
+import { createVaultReads, type VaultReads } from './vault-reads.ts';
+
+/** Runs the checks on the vault of `reads`. With `only`, it runs just the checks that have made these findings. */
+export type Assess = (reads: VaultReads, only?: readonly HealthFinding[]) => Promise<Assessment>;
+
+export const listAlarms = ({ findings }: Assessment): string[] =>
+  findings.filter(raisesAlarm).map(({ subject, id, alarm }) => `${subject} ${id} ${alarm}`);
+
+/**
+ * Runs the checks and then `finish`, which together read and list nothing twice. A run may have written after a listing,
+ * so the checks that raise an alarm are repeated without the cache. If one then passes, everything is repeated so.
+ */
+export async function assessInOnePass<T>(
+  { openVault, clock }: VaultContext,
+  assess: Assess,
+  finish: (assessment: Assessment, reads: VaultReads) => Promise<T>,
+): Promise<T> {
+  const uncached = await openVault();
+
+  const confirmed = await readInOnePass(uncached, async (vault) => {
+    const reads = createVaultReads(vault, clock.now());
+    const assessment = await assess(reads);
+    const alarms = listAlarms(assessment);
+    if (alarms.length > 0) {
+      const again = await assess(createVaultReads(uncached, reads.now), assessment.findings.filter(raisesAlarm));
+      if (!new Set(alarms).isSubsetOf(new Set(listAlarms(again)))) return undefined;
+    }
+    return { result: await finish(assessment, reads) };
+  });
+  if (confirmed !== undefined) return confirmed.result;
+
+  const reads = createVaultReads(uncached, clock.now());
+  return finish(await assess(reads), reads);
+}
