@@ -26,7 +26,9 @@ export async function run(): Promise<BenchResult> {
   const root = mkdtempSync(join(tmpdir(), 'ledgerhold-features-'));
   const s3 = await startBucketServer();
   try {
-    console.log('| Vault | Interface | Feature | Requests | CPU seconds | MB |\n|---|---|---|--:|--:|--:|');
+    console.log(
+      '| Vault | Interface | Feature | Requests | Listings among them | CPU seconds | MB |\n|---|---|---|--:|--:|--:|--:|',
+    );
     const results: Result[] = [];
     for (const [kind, own] of Map.groupBy(rows, ({ vault }) => vault)) {
       const [small, large] = listSizes(kind);
@@ -67,7 +69,7 @@ async function measureRows(kind: VaultKind, rows: readonly Row[], smallSite: Sit
       const precision = { minimumFractionDigits: digits, maximumFractionDigits: digits };
       return [small, large].map((cost) => cost[key].toLocaleString('en', precision)).join(' → ');
     };
-    const figures = [format('requests', 0), format('cpuSeconds', 1), format('peakMegabytes', 0)];
+    const figures = [format('requests', 0), format('listings', 0), format('cpuSeconds', 1), format('peakMegabytes', 0)];
     const vault = row === rows[0] ? describeVault(kind) : '';
     console.log(`| ${[vault, row.through, `\`${describeRow(row)}\``, ...figures].join(' | ')} |`);
   }

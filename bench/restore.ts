@@ -152,8 +152,7 @@ async function printRunOverhead(cwd: string): Promise<void> {
 
 async function printPgBackRestTime(server: ThrowawayPostgres, cwd: string): Promise<void> {
   const pgBackRest = preparePgBackRest(server, cwd);
-  if (pgBackRest === undefined)
-    return console.error('pgBackRest is missing: to compare with it, run `apt-get install pgbackrest`');
+  if (typeof pgBackRest === 'string') return console.error(pgBackRest);
   pgBackRest.backUp();
   const seconds = await measureSeconds(() => pgBackRest.restore('files'));
   rmSync(join(cwd, 'files'), { recursive: true });

@@ -11,7 +11,7 @@ const ROUNDS = chooseSize(15, 1);
 const EMPTY = 'node -e 0';
 const FIRST_USE = 'list, without a cache';
 
-/** Times `list`, `status` and `--version` on a folder with five backups and a short chain, against an empty Node.js process. */
+/** Times `list`, `status` and `--version`, and the start of `backup`, on a folder with five backups and a short chain, against an empty Node.js process. */
 export async function run(): Promise<BenchResult> {
   const toy = await buildToyVault({ backups: 5, chainBackups: 2, members: 0, now: new Date() });
   await using folder = await writeToyFolder(toy);
@@ -21,6 +21,9 @@ export async function run(): Promise<BenchResult> {
     '--version': [PROGRAM, '--version'],
     list: [PROGRAM, 'list', ...args],
     status: [PROGRAM, 'status', ...args],
+    // Its help loads the command's code, and touches no node.
+    'backup --help': [PROGRAM, 'backup', '--help'],
+    'status --help': [PROGRAM, 'status', '--help'],
     [FIRST_USE]: [PROGRAM, 'list', ...args],
   };
   const names = Object.keys(commands) as (keyof typeof commands)[];

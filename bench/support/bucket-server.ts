@@ -12,6 +12,8 @@ export const VERSIONED = 'versioned-';
 /** There, an object whose key starts with this is listed as a version under a delete marker. */
 export const DELETED_PREFIX = 'states/deleted/';
 
+export const RESET_PATH = '/reset';
+
 interface Answer {
   readonly status: number;
   readonly body?: string | Uint8Array;
@@ -21,10 +23,16 @@ interface Answer {
 /** Serves vaults as buckets on loopback, with S3's page size, and counts requests and bytes sent. No multipart uploads. */
 export async function startBucketServer() {
   const buckets = new Map<string, CountingVault>();
-  const counter = { requests: 0, bytes: 0 };
+  const counter = { requests: 0, listings: 0, bytes: 0 };
   const latency = { ms: 0 };
   const respond = async (request: IncomingMessage, response: ServerResponse) => {
+    // A client starts the count again, after work that is not to be measured.
+    if (request.url === RESET_PATH) {
+      Object.assign(counter, { requests: 0, listings: 0 });
+      return void response.end();
+    }
     counter.requests += 1;
+    if (/[?&](list-type|versions)=/.test(request.url ?? '')) counter.listings += 1;
     const sent = await buffer(request);
     if (latency.ms > 0) await sleep(latency.ms);
     const { status, body = '', headers } = await answerRequest(buckets, request, sent);

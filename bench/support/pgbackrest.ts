@@ -1,5 +1,5 @@
 import { execFileSync, spawnSync } from 'node:child_process';
-import { chownSync, mkdirSync, statSync, writeFileSync } from 'node:fs';
+import { chownSync, mkdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { ThrowawayPostgres } from '#io/postgres/servers/server.ts';
 
@@ -10,9 +10,14 @@ export interface PgBackRest {
   restore(name: string): void;
 }
 
-/** Sets up a repository in `folder`. Undefined if pgBackRest is not installed. */
-export function preparePgBackRest(server: ThrowawayPostgres, folder: string): PgBackRest | undefined {
-  if (spawnSync('pgbackrest', ['version']).status !== 0) return undefined;
+/** The exit code of pgBackRest's `VersionNotSupportedError`. */
+const VERSION_NOT_SUPPORTED = 46;
+
+/** Sets up a repository in `folder`. If pgBackRest cannot be used, returns the reason. */
+export function preparePgBackRest(server: ThrowawayPostgres, folder: string): PgBackRest | string {
+  const { status, stdout: version } = spawnSync('pgbackrest', ['version'], { encoding: 'utf8' });
+  if (status !== 0) return 'pgBackRest is missing: to compare with it, run `apt-get install pgbackrest`';
+
   const data = join(server.socketDir, 'data');
   const { uid, gid } = statSync(data);
   const home = join(folder, 'pgbackrest');
@@ -50,7 +55,13 @@ export function preparePgBackRest(server: ThrowawayPostgres, folder: string): Pg
       stdio: ['ignore', 'ignore', 'inherit'],
     });
   };
-  call('--no-online', 'stanza-create');
+  try {
+    call('--no-online', 'stanza-create');
+  } catch (error) {
+    if ((error as { status?: number }).status !== VERSION_NOT_SUPPORTED) throw error;
+    const major = readFileSync(join(data, 'PG_VERSION'), 'utf8').trim();
+    return `pgBackRest is skipped: ${version.trim()} does not know PostgreSQL ${major}`;
+  }
   return {
     backUp: () => call('--type=full', '--no-archive-check', 'backup'),
     restore: (name) => call(`--pg1-path=${join(folder, name)}`, '--process-max=2', 'restore'),

@@ -16,6 +16,7 @@ import { createKeyFileSigner } from '#local/keys/key-file-signer.ts';
 import { getProtocol } from '#protocols/registry.ts';
 import { withRequestLimit } from '#vault/access/request-limit.ts';
 import { createCachedRetainedSetsReader } from '#vault/rotation/retained-sets.ts';
+import { RESET_PATH } from '../bucket-server.ts';
 
 // Runs the work of one Lambda function on a real S3 client. It signs with a key file, and has no RDS or secrets.
 
@@ -47,6 +48,27 @@ const journal: Journal = {
 const ports = { vault, signer, clock, journal, network, gauges: { set: () => {} }, lookupProtocol: getProtocol };
 const refuse = () => Promise.reject(new Error('the benchmark has no such service'));
 
+const limited = withRequestLimit(vault);
+const listRetainedSets = createCachedRetainedSetsReader(limited, clock);
+
+const runWatchdog = () =>
+  watchdog(
+    { network, snapshots: false, ofNetwork: true, keys: [], nodes: [...watched] },
+    {
+      ...ports,
+      vault: limited,
+      publicKeyPem: signer.publicKeyPem,
+      keys: [],
+      vaultKeys: [],
+      listRetainedSets,
+      findKeyProblem: refuse,
+      inspectKey: refuse,
+      secretState: refuse,
+      fetchSnapshotInventory: refuse,
+      fetchSnapshotQuotas: refuse,
+    },
+  );
+
 const FUNCTIONS = {
   'claim-slot'() {
     const components = watched[0]?.components.map((role) => ({ component: role, role }));
@@ -54,24 +76,12 @@ const FUNCTIONS = {
     const run = RunRequest.parse({ network, node, protocol: 'canton', components, ...request });
     return claimSlot({ run, holder: 'bench' }, { ...ports, isHolderGone: () => false });
   },
-  watchdog() {
-    const limited = withRequestLimit(vault);
-    return watchdog(
-      { network, snapshots: false, ofNetwork: true, keys: [], nodes: [...watched] },
-      {
-        ...ports,
-        vault: limited,
-        publicKeyPem: signer.publicKeyPem,
-        keys: [],
-        vaultKeys: [],
-        listRetainedSets: createCachedRetainedSetsReader(limited, clock),
-        findKeyProblem: refuse,
-        inspectKey: refuse,
-        secretState: refuse,
-        fetchSnapshotInventory: refuse,
-        fetchSnapshotQuotas: refuse,
-      },
-    );
+  watchdog: runWatchdog,
+  /** The requests are those of the second run, and the CPU time is that of both. */
+  async 'warm watchdog'() {
+    await runWatchdog();
+    await fetch(`${job.address.endpoint}${RESET_PATH}`);
+    return runWatchdog();
   },
   'retain-node'() {
     const snapshots = { list: async () => [], remove: refuse };

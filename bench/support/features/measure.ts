@@ -23,6 +23,8 @@ import { KEPT } from './vaults.ts';
 
 export interface Cost {
   readonly requests: number;
+  /** Those of the requests that S3 bills as listings. */
+  readonly listings: number;
   readonly cpuSeconds: number;
   readonly peakMegabytes: number;
 }
@@ -37,11 +39,10 @@ export async function measureRow(site: Site, row: Row): Promise<Cost> {
   const env = { ...site.env, HOME: root, XDG_CACHE_HOME: root, XDG_STATE_HOME: cwd };
   const start = await prepareRow(site, row, cwd, env);
 
-  const warmUps = row.through === 'command' ? (row.warmUps ?? 0) : 0;
-  for (let n = 0; n < warmUps; n += 1) await start([]);
-  const before = s3.counter.requests;
+  if (row.through === 'command' && row.after !== undefined) await runCli(cwd, row.after.split(' '), { env });
+  Object.assign(s3.counter, { requests: 0, listings: 0 });
   const { cpuSeconds, peakMegabytes } = await measureProcess(cwd, start);
-  return { requests: s3.counter.requests - before, cpuSeconds, peakMegabytes };
+  return { requests: s3.counter.requests, listings: s3.counter.listings, cpuSeconds, peakMegabytes };
 }
 
 async function prepareRow(site: Site, row: Row, cwd: string, env: Record<string, string>): Promise<Start> {

@@ -5,8 +5,8 @@ interface CommandRow {
   readonly through: 'command';
 
   readonly line: string;
-  /** Runs it this often before, so that it has nothing left to do. */
-  readonly warmUps?: number;
+  /** A command that runs first, and is not measured. */
+  readonly after?: string;
   /** What its output must show, if its exit code does not say whether it has done its work. */
   readonly shows?: RegExp;
 }
@@ -36,7 +36,10 @@ const functions = (...names: FunctionName[]): Call[] => names.map((name) => ({ t
 const inVault = (vault: VaultKind, calls: readonly Call[]): Row[] => calls.map((call) => ({ ...call, vault }));
 
 /** The first tick tests the server, and writes the summary of this copy of the vault. */
-const IDLE_TICK: Call = { through: 'command', line: 'serve --once', warmUps: 1 };
+const IDLE_TICK: Call = { through: 'command', line: 'serve --once', after: 'serve --once' };
+
+/** It exits with an error, because the nodes' databases are unreachable. */
+const CHECK: Call = { through: 'command', line: 'status --check', shows: /node-1/ };
 
 /** It exits with an error, because these vaults have no second copy. */
 const REPORT: Call = { through: 'command', line: 'report', shows: /Wrote and signed/ };
@@ -49,6 +52,7 @@ export const ROWS: readonly Row[] = [
   ]),
   ...inVault('backups', [
     ...commands('restore plan --lost node-1', 'status', 'doctor', 'plan', 'list', 'show latest'),
+    CHECK,
     { through: 'command', line: 'restore run --dry-run', shows: /✓ Check the backup/ },
     ...commands('verify', 'hold node-1/5 --reason audit'),
     REPORT,
@@ -58,11 +62,16 @@ export const ROWS: readonly Row[] = [
     ...functions('claim-slot', 'watchdog', 'read-back', 'write-report'),
   ]),
   ...inVault('chain', [
-    ...commands('restore plan', 'status', 'backup', 'history', 'members list'),
+    ...commands('restore plan', 'status', 'backup', 'history', 'members list', 'deliver'),
+    { through: 'command', line: 'members check', after: 'deliver' },
     REPORT,
     ...views('overview', 'chain?node=chain', 'members'),
     ...functions('watchdog', 'list-members'),
   ]),
   ...inVault('pruned', [...commands('restore plan', 'prune'), IDLE_TICK, ...functions('retain-node')]),
-  ...inVault('nodes', [...commands('restore plan --node node-1', 'status'), ...functions('watchdog')]),
+  ...inVault('nodes', [
+    ...commands('restore plan --node node-1', 'status', 'doctor'),
+    CHECK,
+    ...functions('watchdog', 'warm watchdog'),
+  ]),
 ];
