@@ -17,6 +17,7 @@ import { mapConcurrent } from '#io/async/map-concurrent.ts';
 import { memoizeFirstCall } from '#io/async/memoize.ts';
 import { CheckTimedOut, withTimeLimit } from '#io/async/time-limit.ts';
 import { getProtocol } from '#protocols/registry.ts';
+import { withSharedDocuments } from '#vault/access/listing-cache.ts';
 import { listExistingNodes } from '#vault/audit/nodes.ts';
 import { createInspector, type Inspector, toRecovery } from '#vault/checks/inspect.ts';
 import { KEYS_CHECK } from '#vault/checks/keys.ts';
@@ -87,11 +88,10 @@ export function createSharingAssessor(ctx: VaultContext, options: AssessOptions)
   const configured = findContextOfVault(ctx);
   const mayBeInFill = configured !== undefined && configured.config.aws === undefined && ctx.filledView === undefined;
 
-  // The service continues a fill itself.
-  if (!mayBeInFill || options.watchedSince !== undefined)
-    return async (reads, only) => toAssessment(await runChecks(reads, only));
-
   return async (reads, only) => {
+    // The service continues a fill itself.
+    if (!mayBeInFill || options.watchedSince !== undefined) return toAssessment(await runChecks(reads, only));
+
     const fill = await readOrElse(
       async () => withTimeLimit(FILL_TIMEOUT_SECONDS, ctx.signal, reads.readOpenFill),
       // oxlint-disable-next-line ledgerhold/no-dropped-failure -- the check of open recoveries reads it again
@@ -130,7 +130,7 @@ export function createCheckRunner(
   setMaxListeners(0, signal);
 
   return async (shared, only) => {
-    const reads = shared ?? createVaultReads(await base.openVault(), clock.now());
+    const reads = shared ?? createVaultReads(withSharedDocuments(await base.openVault()), clock.now());
     const { vault, now } = reads;
     const openVault = async () => vault;
     const network = ctx?.config.network ?? (await readVaultFormat(vault))?.network ?? '';

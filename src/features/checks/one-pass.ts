@@ -20,19 +20,17 @@ export async function assessInOnePass<T>(
   finish: (assessment: Assessment, reads: VaultReads) => Promise<T>,
 ): Promise<T> {
   const uncached = await openVault();
+  const isConfirmed = async (first: Assessment, now: Date): Promise<boolean> => {
+    const again = await assess(createVaultReads(uncached, now), first.findings.filter(raisesAlarm));
+    return new Set(listAlarms(first)).isSubsetOf(new Set(listAlarms(again)));
+  };
 
-  const confirmed = await readInOnePass(uncached, async (vault) => {
+  return readInOnePass(uncached, async (vault) => {
     const reads = createVaultReads(vault, clock.now());
-    const assessment = await assess(reads);
-    const alarms = listAlarms(assessment);
-    if (alarms.length > 0) {
-      const again = await assess(createVaultReads(uncached, reads.now), assessment.findings.filter(raisesAlarm));
-      if (!new Set(alarms).isSubsetOf(new Set(listAlarms(again)))) return undefined;
-    }
-    return { result: await finish(assessment, reads) };
-  });
-  if (confirmed !== undefined) return confirmed.result;
+    const first = await assess(reads);
+    if (!first.findings.some(raisesAlarm) || (await isConfirmed(first, reads.now))) return finish(first, reads);
 
-  const reads = createVaultReads(uncached, clock.now());
-  return finish(await assess(reads), reads);
+    const fresh = createVaultReads(uncached, clock.now());
+    return finish(await assess(fresh), fresh);
+  });
 }

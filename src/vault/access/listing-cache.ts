@@ -1,6 +1,7 @@
 import type { Vault } from '#core/vault.ts';
 import { FORMAT_KEY } from '../layout/layout.ts';
 import { type CachedView, createCachedView } from './cached-view.ts';
+import { forwardVault } from './forward.ts';
 import { type Listing, shareListings } from './shared-listings.ts';
 
 /** Saves requests for a reader that makes a pass over a vault, once or again and again. */
@@ -22,12 +23,11 @@ const READ_REGISTER_PREFIX = /^evidence\/[^/]+\.reads\/$/;
 export function createListingCache(vault: Vault): ListingCache {
   const documents: Documents = new Map();
   let listings = new Set<Listing>();
-  let reader: Pick<Vault, 'get' | 'list' | 'stat'> = vault;
+  let reader = vault;
 
-  const beginPass = (): typeof reader => {
+  const beginPass = (): Vault => {
     listings = new Set(listings.values().filter(({ prefix }) => READ_REGISTER_PREFIX.test(prefix)));
     const { list, lookUp, stat } = shareListings(vault, listings);
-    const ofPass: Documents = new Map();
 
     const getIfChanged: Vault['get'] = async (key, limit) => {
       const object = await lookUp(key);
@@ -36,8 +36,7 @@ export function createListingCache(vault: Vault): ListingCache {
         ? readOnce(documents, [object ?? key, limit], () => vault.get(key, limit))
         : vault.get(key, limit);
     };
-    const get: Vault['get'] = (key, limit) => readOnce(ofPass, [key, limit], () => getIfChanged(key, limit));
-    return { get, list, stat };
+    return withSharedDocuments({ ...forwardVault(vault), get: getIfChanged, list, stat });
   };
 
   return {
@@ -65,6 +64,13 @@ export function readInOnePass<T>(vault: Vault, work: (view: CachedView) => Promi
   const cache = cachesOfSinglePasses.getOrInsertComputed(vault, createListingCache);
   cache.forgetDocuments();
   return cache.runPass(() => work(cache.vault)).finally(cache.forgetDocuments);
+}
+
+/** Wraps a vault so that each document is fetched once. Enough for a pass that also writes, and so needs fresh listings. */
+export function withSharedDocuments(vault: Vault): Vault {
+  const documents: Documents = new Map();
+  const get: Vault['get'] = (key, limit) => readOnce(documents, [key, limit], () => vault.get(key, limit));
+  return { ...forwardVault(vault), get };
 }
 
 /** Keeps neither a failure nor an absence. */

@@ -58,14 +58,14 @@ export async function storeArtifact(
   source: AsyncIterable<Uint8Array>,
   options: StoreOptions,
 ): Promise<Artifact> {
-  const { content, compress, encryption, bytesPerSecond, signal } = options;
+  const { content, compress, encryption, bytesPerSecond = Infinity, signal } = options;
   let size = 0;
   const countSourceBytes = (bytes: Uint8Array) => {
     size += bytes.length;
     options.onBytes?.(size);
   };
   const captured = tapStream(
-    bytesPerSecond === undefined ? source : throttleStream(source, bytesPerSecond, signal),
+    bytesPerSecond === Infinity ? source : throttleStream(source, bytesPerSecond, signal),
     countSourceBytes,
   );
   const compressed = compress === 'none' ? captured : freeChunksAfterUse(createCompressor(compress)(captured));

@@ -128,8 +128,7 @@ export async function captureDatabase(
       },
       store: (dump, maxBytesPerSecond = Infinity) => {
         if (use === undefined) noteState();
-        const rate = Math.min(bytesPerSecond ?? Infinity, maxBytesPerSecond);
-        const pace = rate === Infinity ? {} : { bytesPerSecond: rate };
+        const pace = { bytesPerSecond: Math.min(bytesPerSecond ?? Infinity, maxBytesPerSecond) };
         return storeCaptureArtifact(ports, order, dump, { name: '.dump', content: dumper.content, ...pace, signal });
       },
     });

@@ -54,8 +54,7 @@ export function createNetworkStatusReader(ctx: Context, { isThorough = false } =
 
   const describe = async (checked: Assessment, reads: VaultReads): Promise<NetworkStatus> => {
     const { vault, now } = reads;
-    const cached = { ...ctx, openVault: async () => vault };
-    const assessment = await addLocks(cached, checked);
+    const assessment = await addLocks(ctx, vault, checked);
     const [statuses, copies, otherNodes] = await Promise.all([
       readNodeStatuses(ctx, assessment, reads, readExternalState),
       readCopies(ctx, vault),
