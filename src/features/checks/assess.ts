@@ -130,7 +130,8 @@ export function createCheckRunner(
   setMaxListeners(0, signal);
 
   return async (shared, only) => {
-    const reads = shared ?? createVaultReads(withSharedDocuments(await base.openVault()), clock.now());
+    const openReads = async () => createVaultReads(withSharedDocuments(await base.openVault()), clock.now());
+    const reads = shared === undefined || reach.includes('probe') ? await openReads() : shared;
     const { vault, now } = reads;
     const openVault = async () => vault;
     const network = ctx?.config.network ?? (await readVaultFormat(vault))?.network ?? '';
