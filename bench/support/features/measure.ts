@@ -1,4 +1,5 @@
 import { execFile } from 'node:child_process';
+import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { build } from 'esbuild';
@@ -39,7 +40,8 @@ export async function measureRow(site: Site, row: Row): Promise<Cost> {
   const env = { ...site.env, HOME: root, XDG_CACHE_HOME: root, XDG_STATE_HOME: cwd };
   const start = await prepareRow(site, row, cwd, env);
 
-  if (row.through === 'command' && row.after !== undefined) await runCli(cwd, row.after.split(' '), { env });
+  mkdirSync(join(cwd, 'member'));
+  for (const line of row.through === 'command' ? (row.after ?? []) : []) await runCli(cwd, line.split(' '), { env });
   Object.assign(s3.counter, { requests: 0, listings: 0 });
   const { cpuSeconds, peakMegabytes } = await measureProcess(cwd, start);
   return { requests: s3.counter.requests, listings: s3.counter.listings, cpuSeconds, peakMegabytes };

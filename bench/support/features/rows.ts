@@ -5,8 +5,8 @@ interface CommandRow {
   readonly through: 'command';
 
   readonly line: string;
-  /** A command that runs first, and is not measured. */
-  readonly after?: string;
+  /** Commands that run first, and are not measured. */
+  readonly after?: readonly string[];
   /** What its output must show, if its exit code does not say whether it has done its work. */
   readonly shows?: RegExp;
 }
@@ -36,13 +36,15 @@ const functions = (...names: FunctionName[]): Call[] => names.map((name) => ({ t
 const inVault = (vault: VaultKind, calls: readonly Call[]): Row[] => calls.map((call) => ({ ...call, vault }));
 
 /** The first tick tests the server, and writes the summary of this copy of the vault. */
-const IDLE_TICK: Call = { through: 'command', line: 'serve --once', after: 'serve --once' };
+const IDLE_TICK: Call = { through: 'command', line: 'serve --once', after: ['serve --once'] };
 
 /** It exits with an error, because the nodes' databases are unreachable. */
 const CHECK: Call = { through: 'command', line: 'status --check', shows: /node-1/ };
 
 /** It exits with an error, because these vaults have no second copy. */
 const REPORT: Call = { through: 'command', line: 'report', shows: /Wrote and signed/ };
+
+const ADD_MEMBER = 'members add new --folder member --deliver';
 
 export const ROWS: readonly Row[] = [
   ...inVault('years', [...commands('restore plan', 'restore plan --set 5 --accept old'), ...views('overview')]),
@@ -62,8 +64,9 @@ export const ROWS: readonly Row[] = [
     ...functions('claim-slot', 'watchdog', 'read-back', 'write-report'),
   ]),
   ...inVault('chain', [
-    ...commands('restore plan', 'status', 'backup', 'history', 'members list', 'deliver'),
-    { through: 'command', line: 'members check', after: 'deliver' },
+    ...commands('restore plan', 'status', 'backup', 'history', 'members list'),
+    { through: 'command', line: 'deliver', after: [ADD_MEMBER], shows: /new/ },
+    { through: 'command', line: 'members check new', after: [ADD_MEMBER, 'deliver'] },
     REPORT,
     ...views('overview', 'chain?node=chain', 'members'),
     ...functions('watchdog', 'list-members'),

@@ -1,6 +1,6 @@
 import { execFileSync } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, writeFileSync } from 'node:fs';
 import { type AddressInfo, createServer } from 'node:net';
 import { delimiter, join } from 'node:path';
 import type { BucketAddress } from '#aws/open.ts';
@@ -11,15 +11,7 @@ import { CountingVault } from '#test/fakes/counting-vault.ts';
 import type { startBucketServer } from '../bucket-server.ts';
 import { describeChainNode, writeConfig } from '../sites.ts';
 import { writeArchive } from './archive.ts';
-import {
-  generateVault,
-  getDatabaseAddress,
-  KEPT,
-  listMemberFolders,
-  ROLES,
-  readCachedVault,
-  type VaultKind,
-} from './vaults.ts';
+import { generateVault, getDatabaseAddress, KEPT, ROLES, readCachedVault, type VaultKind } from './vaults.ts';
 
 export interface Bench {
   readonly root: string;
@@ -84,10 +76,6 @@ export async function openSite(bench: Bench, kind: VaultKind, size: number): Pro
     address,
     env: { PATH: `${programs}${delimiter}${process.env['PATH']}` },
     reset() {
-      for (const folder of kind === 'chain' ? listMemberFolders(cache, size) : []) {
-        rmSync(folder, { recursive: true, force: true });
-        mkdirSync(folder);
-      }
       for (const key of [...vault.objects.keys()]) if (!objects.has(key)) void vault.remove(key);
       for (const [key, body] of objects) if (!vault.objects.has(key)) vault.overwrite(key, body);
 

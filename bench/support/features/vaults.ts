@@ -1,5 +1,5 @@
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
-import { basename, join, resolve } from 'node:path';
+import { join, resolve } from 'node:path';
 import { deserialize, serialize } from 'node:v8';
 import { MemberId } from '#core/members/members.ts';
 import { toInstant } from '#core/names.ts';
@@ -95,20 +95,17 @@ export async function generateVault(
 
 const RUNS_PER_MEMBER = 80;
 
-export const listMemberFolders = (folder: string, runs: number): string[] =>
-  Array.from({ length: Math.ceil(runs / RUNS_PER_MEMBER) }, (_, n) => resolve(folder, `bank-${n}`));
-
 /** Its members have registered folders in `folder`, and get no deliveries yet. */
 async function writeChain(vault: CountingVault, runs: number, folder: string): Promise<readonly Uint8Array[]> {
   const { blocks } = await buildChainHistory(vault, runs);
   await recordReads({ vault, keys, node: 'chain' }, runs, (n) => ({ blocks: [n - 1, n - 1] }));
 
   const registry = { vault, clock: { now: () => new Date() }, network: NETWORK, by: 'the operator' };
-  for (const path of listMemberFolders(folder, runs)) {
-    const member = MemberId.parse(basename(path));
+  for (let n = 0; n < runs / RUNS_PER_MEMBER; n += 1) {
+    const member = MemberId.parse(`bank-${n}`);
     await updateMember(registry, member, {
       what: 'register',
-      destination: { kind: 'folder', path },
+      destination: { kind: 'folder', path: resolve(folder, member) },
     });
     await updateMember(registry, member, { what: 'check', report: { at: toInstant(new Date()), faults: [] } });
   }

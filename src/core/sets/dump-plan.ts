@@ -63,7 +63,8 @@ export function watchReaders(count: number, waits: Waits, alone: JobChoice): () 
   return () => {
     if (isJudged) return false;
     if (waits.bytes <= alone.bytes) start = { ...waits };
-    const [bytes, seconds] = [waits.bytes - start.bytes, waits.waitedSeconds - start.waitedSeconds];
+    const bytes = waits.bytes - start.bytes;
+    const seconds = waits.waitedSeconds - start.waitedSeconds;
     isJudged = Math.max(seconds / count, bytes / MAX_DEFAULT_BYTES_PER_SECOND) >= MIN_SECONDS_TO_JUDGE;
 
     // Connections that share one limit slow each other down. A fast one was slow only for a while, as for many small tables.

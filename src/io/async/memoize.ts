@@ -7,14 +7,12 @@ export function memoize<Key, Value>(load: (key: Key) => Value): (key: Key) => Va
 /** Like `memoize`, but calls `load` again after a failure. */
 export function memoizeSuccesses<Key, Value>(load: (key: Key) => Promise<Value>): (key: Key) => Promise<Value> {
   const results = new Map<Key, Promise<Value>>();
-  return (key) => {
-    const known = results.get(key);
-    if (known !== undefined) return known;
+  const start = (key: Key): Promise<Value> => {
     const result = load(key);
-    results.set(key, result);
     result.catch(() => results.delete(key));
     return result;
   };
+  return (key) => results.getOrInsertComputed(key, start);
 }
 
 /** Returns a function that runs `work` at its first call, and gives the same promise at each later one. */

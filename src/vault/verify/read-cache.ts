@@ -1,6 +1,7 @@
-import type { StoredObject, Vault } from '#core/vault.ts';
+import type { Vault } from '#core/vault.ts';
 import { memoizeSuccesses } from '#io/async/memoize.ts';
 import { type CachedView, createCachedView } from '../access/cached-view.ts';
+import { shareListings } from '../access/shared-listings.ts';
 
 /**
  * Wraps a vault so that each small object is read, and the public keys are listed, only once. For short-lived
@@ -8,12 +9,9 @@ import { type CachedView, createCachedView } from '../access/cached-view.ts';
  */
 export function withReadCache(vault: Vault, isCached = (_key: string) => true): CachedView {
   const getOnce = memoizeSuccesses((key: string) => vault.get(key));
-  let keys: readonly StoredObject[] | undefined;
+  const shared = shareListings(vault);
   return createCachedView(vault, {
-    async *list(prefix, ...range) {
-      if (prefix !== 'keys/' || range.length > 0) yield* vault.list(prefix, ...range);
-      else yield* (keys ??= await Array.fromAsync(vault.list(prefix)));
-    },
+    list: (prefix, ...range) => (prefix === 'keys/' ? shared : vault).list(prefix, ...range),
     get: (key, limit) => (limit === undefined && isCached(key) ? getOnce(key) : vault.get(key, limit)),
   });
 }
