@@ -65,7 +65,7 @@ export const ROWS: readonly Row[] = [
   ]),
   ...inVault('chain', [
     ...commands('restore plan', 'status', 'backup', 'history', 'members list'),
-    { through: 'command', line: 'deliver', after: [ADD_MEMBER], shows: /new/ },
+    { through: 'command', line: 'deliver', after: [ADD_MEMBER], shows: /1 of 1 member has received all/ },
     { through: 'command', line: 'members check new', after: [ADD_MEMBER, 'deliver'] },
     REPORT,
     ...views('overview', 'chain?node=chain', 'members'),
