@@ -36,7 +36,7 @@ import { formatSourceWithoutCredentials } from '#io/postgres/connection.ts';
 import { bundleTask } from '#lib/bundle-step.ts';
 import { captureIdentities } from '#protocols/canton/splice/identities.ts';
 import { getProtocol } from '#protocols/registry.ts';
-import { getAttemptPrefix, getManifestKey } from '#vault/layout/layout.ts';
+import { getAttemptPrefix } from '#vault/layout/layout.ts';
 import { SETS } from '#vault/logs/manifest-log.ts';
 import { claimSlotLease, endLeaseIfHeld, type LeasePorts } from '#vault/records/leases.ts';
 import { appendRestoreEntry } from '#vault/records/restores.ts';
@@ -48,16 +48,14 @@ import { createFakeEcs } from '../fakes/aws/ecs.ts';
 import { type FaultyS3, startFaultyS3 } from '../fakes/aws/faulty-s3.ts';
 import { createFakeKms } from '../fakes/aws/kms.ts';
 import { OWNER } from '../fakes/aws/s3-memory.ts';
-import { MemoryVault } from '../fakes/memory-vault.ts';
 import { ServiceFault, serveAwsJson } from '../support/aws-json.ts';
 import { collect } from '../support/bytes.ts';
-import { forgeDocument } from '../support/forge.ts';
 import type { Loopback } from '../support/loopback.ts';
 import { createStandbySite, toPlainUrl } from '../support/postgres/standby-site.ts';
 import { describeWithPostgres } from '../support/postgres.ts';
 import { pollUntilDefined } from '../support/processes.ts';
 import { connectPostgres, type DemoNetwork, startPostgresDemoNetwork } from '../support/sets/demo-network.ts';
-import { generateKeys, runToyBackup } from '../support/sets/toy-sets.ts';
+import { generateKeys } from '../support/sets/toy-sets.ts';
 import { loadBuiltWorkflow } from '../support/workflows.ts';
 
 const VAULT_LOCK = JSON.stringify(DEFAULT_LOCK);
@@ -176,35 +174,6 @@ describeWithPostgres('the program of the dump task', () => {
 
   /** A dump that would take hours. */
   const slow = { source: { urlSecretArn: `${SECRETS}participant`, bytesPerSecond: 2_000 } };
-
-  test('a Fargate task uses the connections that the previous backup suggests, unless a later one did not finish', async () => {
-    const node = NodeName.parse('far-1');
-    const earlier = new MemoryVault();
-    const keys = generateKeys();
-    await runToyBackup({ vault: earlier, keys }, 'earlier', { node });
-    const facts = { 'participant.suggestedJobs': '4' };
-    await forgeDocument(earlier.objects, keys.signer, getManifestKey(node, 1), () => ({ facts }));
-    for (const [key, bytes] of earlier.objects) if (key.startsWith('sets/')) await vault.putOnce(key, bytes);
-
-    const database = await connectPostgres(network.participantUrl);
-    await database.query("CREATE TABLE large AS SELECT repeat('x', 1000) FROM generate_series(1, 35000)");
-    try {
-      const order = await claimed(orderAt('suggested', { node }));
-      expect(await start(order).ended).toMatchObject({ code: 0 });
-      expect(await resultOf(order)).toMatchObject({ captured: { notes: { dumpJobs: '4' } } });
-
-      await endLeaseIfHeld(ports, order, 'failed', { name: 'CaptureFailed', message: 'another capture failed' });
-      const next = await claimed(orderAt('unfinished', { node }));
-      expect(await start(next).ended).toMatchObject({ code: 0 });
-      expect(await resultOf(next)).toMatchObject({ captured: { notes: { rangeSetbacks: '1' } } });
-      expect(await resultOf(next)).not.toHaveProperty('captured.notes.dumpJobs');
-    } finally {
-      // Another test verifies this vault, with its own key.
-      for (const key of s3.memory.objects.keys()) if (key.includes(`/${node}/`)) s3.memory.objects.delete(key);
-      await database.query('DROP TABLE large');
-      await database.end();
-    }
-  });
 
   test('a Fargate task stores an encrypted database dump in the vault, and reports its ledger position', async () => {
     const order = await claimed(orderAt('whole'));

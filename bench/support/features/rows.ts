@@ -5,8 +5,8 @@ interface CommandRow {
   readonly through: 'command';
 
   readonly line: string;
-  /** Runs it this often before, so that it has nothing left to do. */
-  readonly warmUps?: number;
+  /** Commands that run first, and are not measured. */
+  readonly after?: readonly string[];
   /** What its output must show, if its exit code does not say whether it has done its work. */
   readonly shows?: RegExp;
 }
@@ -36,10 +36,15 @@ const functions = (...names: FunctionName[]): Call[] => names.map((name) => ({ t
 const inVault = (vault: VaultKind, calls: readonly Call[]): Row[] => calls.map((call) => ({ ...call, vault }));
 
 /** The first tick tests the server, and writes the summary of this copy of the vault. */
-const IDLE_TICK: Call = { through: 'command', line: 'serve --once', warmUps: 1 };
+const IDLE_TICK: Call = { through: 'command', line: 'serve --once', after: ['serve --once'] };
+
+/** It exits with an error, because the nodes' databases are unreachable. */
+const CHECK: Call = { through: 'command', line: 'status --check', shows: /node-1/ };
 
 /** It exits with an error, because these vaults have no second copy. */
 const REPORT: Call = { through: 'command', line: 'report', shows: /Wrote and signed/ };
+
+const ADD_MEMBER = 'members add new --folder member --deliver';
 
 export const ROWS: readonly Row[] = [
   ...inVault('years', [...commands('restore plan', 'restore plan --set 5 --accept old'), ...views('overview')]),
@@ -49,6 +54,7 @@ export const ROWS: readonly Row[] = [
   ]),
   ...inVault('backups', [
     ...commands('restore plan --lost node-1', 'status', 'doctor', 'plan', 'list', 'show latest'),
+    CHECK,
     { through: 'command', line: 'restore run --dry-run', shows: /✓ Check the backup/ },
     ...commands('verify', 'hold node-1/5 --reason audit'),
     REPORT,
@@ -59,10 +65,16 @@ export const ROWS: readonly Row[] = [
   ]),
   ...inVault('chain', [
     ...commands('restore plan', 'status', 'backup', 'history', 'members list'),
+    { through: 'command', line: 'deliver', after: [ADD_MEMBER], shows: /1 of 1 member has received all/ },
+    { through: 'command', line: 'members check new', after: [ADD_MEMBER, 'deliver'] },
     REPORT,
     ...views('overview', 'chain?node=chain', 'members'),
     ...functions('watchdog', 'list-members'),
   ]),
   ...inVault('pruned', [...commands('restore plan', 'prune'), IDLE_TICK, ...functions('retain-node')]),
-  ...inVault('nodes', [...commands('restore plan --node node-1', 'status'), ...functions('watchdog')]),
+  ...inVault('nodes', [
+    ...commands('restore plan --node node-1', 'status', 'doctor'),
+    CHECK,
+    ...functions('watchdog', 'warm watchdog'),
+  ]),
 ];

@@ -1,23 +1,18 @@
 /** Calls `load` once for each key, and shares its result. */
 export function memoize<Key, Value>(load: (key: Key) => Value): (key: Key) => Value {
   const values = new Map<Key, Value>();
-  return (key) => {
-    if (!values.has(key)) values.set(key, load(key));
-    return values.get(key) as Value;
-  };
+  return (key) => values.getOrInsertComputed(key, load);
 }
 
 /** Like `memoize`, but calls `load` again after a failure. */
 export function memoizeSuccesses<Key, Value>(load: (key: Key) => Promise<Value>): (key: Key) => Promise<Value> {
   const results = new Map<Key, Promise<Value>>();
-  return (key) => {
-    const known = results.get(key);
-    if (known !== undefined) return known;
+  const start = (key: Key): Promise<Value> => {
     const result = load(key);
-    results.set(key, result);
     result.catch(() => results.delete(key));
     return result;
   };
+  return (key) => results.getOrInsertComputed(key, start);
 }
 
 /** Returns a function that runs `work` at its first call, and gives the same promise at each later one. */

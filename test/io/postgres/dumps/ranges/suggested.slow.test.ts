@@ -1,18 +1,29 @@
 import { afterAll, afterEach, beforeAll, expect, jest, test } from '@jest/globals';
 import type { Client } from 'pg';
-import { type DumpPlan, FIRST_DUMP_PLAN } from '#core/sets/dump-plan.ts';
-import type { DumpOptions } from '#io/postgres/dumps/dump.ts';
-import { DumpCutShort } from '#io/postgres/errors.ts';
 import type { ThrowawayPostgres } from '#io/postgres/servers/server.ts';
-import { readAllBytes } from '#io/streams/chunks.ts';
 import { compareWithPgDump, dumpByRanges } from '#test/support/postgres/ranged-dumps.ts';
 import { startTestPostgres } from '#test/support/postgres/test-server.ts';
 import { describeWithPostgres } from '#test/support/postgres.ts';
 import { connectPostgres } from '#test/support/sets/demo-network.ts';
 
-const PLAN: DumpPlan = { ...FIRST_DUMP_PLAN, jobs: 8 };
-const PAUSED: DumpPlan = { jobs: 1, setbacks: 2, pause: 8 };
-const SUGGESTED: Partial<DumpOptions> = { jobs: undefined, readPlan: async () => PLAN };
+/** Makes the wait for each piece of the first attempt seem to take a minute. Later, each look at the clock takes `tickMs`. */
+function simulateSlowConnection(tickMs = 0) {
+  let nowMs = 0;
+  const rates: (number | undefined)[] = [];
+  jest.spyOn(performance, 'now').mockImplementation(() => (nowMs += rates.length > 1 ? tickMs : 0));
+
+  async function* delay(dump: AsyncIterable<Uint8Array>, rate?: number): AsyncGenerator<Uint8Array, void> {
+    const isFirst = rates.push(rate) === 1;
+    for (const pieces = dump[Symbol.asyncIterator](); ;) {
+      const waiting = pieces.next();
+      if (isFirst) nowMs += 61_000;
+      const next = await waiting;
+      if (next.done === true) return;
+      yield next.value;
+    }
+  }
+  return { rates, options: { jobs: undefined, delay } };
+}
 
 describeWithPostgres('a dump without `dumpJobs`', () => {
   let server: ThrowawayPostgres;
@@ -24,7 +35,7 @@ describeWithPostgres('a dump without `dumpJobs`', () => {
     server = await startTestPostgres({ settings: { max_connections: '30' } });
     url = server.url('postgres');
     node = await connectPostgres(url);
-    await node.query('CREATE TABLE events AS SELECT i, repeat(md5(i::text), 20) FROM generate_series(1, 1000) i');
+    await node.query('CREATE TABLE events AS SELECT i, repeat(md5(i::text), 20) FROM generate_series(1, 40000) i');
   });
   afterEach(() => void jest.restoreAllMocks());
   afterAll(async () => {
@@ -32,61 +43,58 @@ describeWithPostgres('a dump without `dumpJobs`', () => {
     await server.stop();
   });
 
-  test('takes at most a quarter of the free connections, and has the same content', async () => {
-    const { notes } = await compareWithPgDump(server, { url }, SUGGESTED);
+  test('changes to a quarter of the free connections and 64 MB/s, and has the same content', async () => {
+    const { rates, options } = simulateSlowConnection();
+    const messages: unknown[] = [];
+    const onProgress = ({ message }: { message?: string | undefined }) => {
+      if (message === undefined) return;
+      messages.push(message);
+      // A new snapshot would have this row.
+      void node.query('INSERT INTO events VALUES (0)');
+    };
+    const { notes } = await compareWithPgDump(server, { url }, { ...options, onProgress });
+
     expect(notes).toMatchObject({ dumpJobs: '3' });
+    expect(rates).toEqual([undefined, 64e6]);
+    expect(messages).toEqual(['starting again with 3 connections: one is too slow']);
   });
 
-  test('uses one connection if that leaves too few, without a warning about `dumpJobs`', async () => {
-    const { notes } = await compareWithPgDump(server, { url }, { ...SUGGESTED, concurrent: { server: 1, role: 0 } });
+  test('returns to one connection if several are no faster, and has the same content', async () => {
+    const { rates, options } = simulateSlowConnection(1e9);
+    const { notes } = await compareWithPgDump(server, { url }, options);
+
+    expect(notes).toMatchObject({ suggestedJobsUnused: 'several connections gain too little' });
+    expect(notes).not.toHaveProperty('dumpJobs');
+    expect(rates).toEqual([undefined, 64e6, undefined]);
+  });
+
+  test('uses one connection if too few are free, without a warning about `dumpJobs`', async () => {
+    const { rates, options } = simulateSlowConnection();
+    const { notes } = await compareWithPgDump(server, { url }, { ...options, concurrent: { server: 1, role: 0 } });
 
     expect(notes).toMatchObject({ suggestedJobsUnused: expect.stringContaining('a quarter') });
     expect(Object.keys(notes).filter((name) => name.startsWith('dumpJobs'))).toEqual([]);
+    expect(rates).toHaveLength(1);
   });
 
-  test('ignores the suggestion if `dumpJobs` is set, behind `via`, and for a small database', async () => {
-    const readPlan = jest.fn(async () => PLAN);
-    const options = { jobs: undefined, readPlan };
+  test('continues with its first `pg_dump` if the server refuses a further connection', async () => {
+    await node.query('CREATE ROLE scarce LOGIN CONNECTION LIMIT 2 IN ROLE pg_read_all_data');
+    await node.query(`ALTER ROLE scarce PASSWORD ${node.escapeLiteral(new URL(url).password || 'none')}`);
+    const scarce = Object.assign(new URL(url), { username: 'scarce' }).href;
+    const { rates, options } = simulateSlowConnection();
+    const { notes } = await compareWithPgDump(server, { url: scarce }, options);
 
-    await dumpByRanges({ url }, { ...options, jobs: 1 });
-    await dumpByRanges({ url, via: `env PATH=${server.tools}:/bin` }, options);
-    await dumpByRanges({ url }, { ...options, rangeSizes: {} });
-    expect(readPlan).not.toHaveBeenCalled();
+    expect(rates).toHaveLength(1);
+    expect(notes).toMatchObject({ suggestedJobsUnused: expect.stringContaining('too many connections') });
   });
 
-  test('suggests more connections after a long wait for one, and again after it has used them', async () => {
-    // The wait for each piece of the dump seems to take a minute, and storing it takes no time.
-    let nowMs = 0;
-    jest.spyOn(performance, 'now').mockImplementation(() => nowMs);
-    const store: DumpOptions['store'] = async (dump) => {
-      for (const pieces = dump[Symbol.asyncIterator](); ;) {
-        const next = pieces.next();
-        nowMs += 61_000;
-        if ((await next).done === true) return {} as never;
-      }
-    };
-
-    const first = await dumpByRanges({ url }, { ...SUGGESTED, readPlan: async () => FIRST_DUMP_PLAN, store });
-    expect(first.notes).toMatchObject({ limitedBy: 'connection', suggestedJobs: '8' });
-    const second = await dumpByRanges({ url }, { ...SUGGESTED, store });
-    expect(second.notes).toMatchObject({ dumpJobs: '3', suggestedJobs: '8' });
-
-    const paused = await dumpByRanges({ url }, { ...SUGGESTED, readPlan: async () => PAUSED, store });
-    expect(paused.notes).toMatchObject({
-      rangeSetbacks: '2',
-      rangePause: '7',
-      suggestedJobsUnused: expect.any(String),
-    });
-    expect(paused.notes).not.toHaveProperty('suggestedJobs');
-  });
-
-  test('lengthens the pause if its ranges fail again', async () => {
-    const store = jest.fn<DumpOptions['store']>(async (dump) => (await readAllBytes(dump)) as never);
-    store.mockRejectedValueOnce(new DumpCutShort('a reader has ended', 'Run again.'));
-    const readPlan = async () => ({ ...PLAN, setbacks: 1 });
-
-    const { notes } = await dumpByRanges({ url }, { jobs: undefined, readPlan, store });
-    expect(notes).toMatchObject({ rangeSetbacks: '2', rangePause: '8' });
-    expect(notes).not.toHaveProperty('dumpJobs');
+  test.each([
+    ['if `dumpJobs` is 1', () => ({}), { jobs: 1 }],
+    ['behind `via`', () => ({ via: `env PATH=${server.tools}:/bin` }), {}],
+    ['for a small database', () => ({}), { rangeSizes: {} }],
+  ])('keeps a slow connection %s', async (_, getSource, settings) => {
+    const { rates, options } = simulateSlowConnection();
+    await dumpByRanges({ url, ...getSource() }, { ...options, ...settings });
+    expect(rates).toHaveLength(1);
   });
 });
