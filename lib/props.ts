@@ -60,10 +60,10 @@ export interface LedgerholdProps extends ResourceProps {
    */
   readonly snapshotQuota?: number;
   /**
-   * How often the newest backup of each node in RDS is restored as a test, in whole days.
-   * @default - never
+   * How often the newest backup of each node in RDS is restored as a test, in whole days. `false` turns the tests off.
+   * @default - every 30 days, except during a take-over
    */
-  readonly testRestoreEvery?: Duration;
+  readonly testRestoreEvery?: Duration | boolean;
   /**
    * How often the oldest kept backup of each tested node is restored too, in whole days. A failure only notifies.
    * @default - never
@@ -621,9 +621,10 @@ export interface NodeProps extends CommonNodeProps {
   readonly retention?: RetentionProps;
   /**
    * Deploys a Lambda that reads its RDS databases for backups, `doctor` and recoveries. It logs in with `positions`.
-   * @default - none: backups do not detect an emptied database, a changed identity or a stalled node
+   * With `false`, backups do not detect an emptied database, a changed identity or a stalled node.
+   * @default - a probe, if the app shows the databases' VPC, their secrets and a route. Otherwise, `cdk` asks you to choose
    */
-  readonly probe?: ProbeProps;
+  readonly probe?: ProbeProps | boolean;
   /**
    * For a node in RDS: also stores encrypted dumps in the locked vault, as the node `NAME-archive`.
    * @default - only snapshots, which cannot be locked
@@ -705,7 +706,7 @@ export interface ComponentProps {
   readonly reads?: string;
   /**
    * For RDS: the credentials with which the probe and a restore read the database's position in the ledger.
-   * @default - the database's own secret, if the node has `vpc` or `probe`, and no other component is in that database
+   * @default - the database's own secret, if the node has a probe, or if it has `vpc` and no other component is in that database
    */
   readonly positions?: PositionsProps;
   /**
@@ -735,7 +736,7 @@ export interface PositionsProps {
   readonly secret?: ISecret;
   /**
    * The PostgreSQL database that has the component's tables.
-   * @default - the one that the secret names
+   * @default - the one that the secret names. The probe finds it by its tables if the secret names none
    */
   readonly databaseName?: string;
   /**

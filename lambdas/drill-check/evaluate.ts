@@ -4,6 +4,7 @@ import type { Facts } from '#core/sets/facts.ts';
 import { type ComponentReading, type Reading } from '#core/sets/positions.ts';
 import { isSnapshotReferenceKey, parseComponentFromReferenceKey } from '#core/snapshots/janitor.ts';
 import type { Protocol } from '#protocols/protocol.ts';
+import { type DatabaseReading, findComponentDatabase } from '#protocols/readers/component-database.ts';
 import { type StoredManifest, toRecordedPosition } from '#vault/logs/manifests.ts';
 import { RestoredDiffers } from '#vault/sets/restorable.ts';
 import { getAttestedPositions, type RestoredReading } from '#vault/sets/restored-positions.ts';
@@ -16,12 +17,8 @@ export interface DrilledSet extends Pick<SetStatus, 'expired' | 'findings' | 're
   readonly databases: Readonly<Record<string, string | undefined>>;
 }
 
-/** A component's positions as read from a restored snapshot, and the database they came from. */
-export interface RestoredDatabaseReading {
-  readonly component: string;
-  readonly database: string;
-  readonly reading: Reading | { readonly status: 'refused'; readonly reason: string };
-}
+/** A component's positions as read from a restored snapshot. */
+export type RestoredDatabaseReading = DatabaseReading;
 
 /** A component, and the database that its `positions` name. */
 export interface TestedComponent extends Pick<ComponentReading, 'component' | 'role'> {
@@ -60,44 +57,6 @@ export function selectComponentDatabaseReading(
   const facts = databases[database];
   const missing = { status: 'refused', reason: `it has no database ${database}` } as const;
   return { component, database, reading: facts === undefined ? missing : protocol.positions.read(role, facts) };
-}
-
-/** Whether `name` is the database of a later migration, as `participant_4` is for `participant_3`. */
-function isSuccessor(name: string, of: string): boolean {
-  const split = (text: string) => /^(.*?)(\d+)$/.exec(text)?.slice(1) ?? [];
-  const [stem, number] = split(name);
-  const [ownStem, ownNumber] = split(of);
-  return stem === ownStem && Number(number) > Number(ownNumber);
-}
-
-/** The ledger's reader rejects unrelated or empty databases. */
-function findComponentDatabase(
-  { component, role }: TestedComponent,
-  { positions }: Pick<Protocol, 'positions'>,
-  databases: Readonly<Record<string, Facts>>,
-): RestoredDatabaseReading {
-  const isNamed = (database: string) =>
-    role === 'app' && database.toLowerCase().replaceAll('_', '-').includes(component);
-  const all = Object.entries(databases).map(([database, facts]): RestoredDatabaseReading => {
-    const reading = positions.read(role, facts);
-    // Any database could be that of an app without a position, so only its name tells.
-    if (reading.status !== 'known' || !reading.orderOnly || isNamed(database)) return { component, database, reading };
-    const reason = `no database has the position of an app, or is named like ${component}`;
-    return { component, database, reading: { status: 'unknown', reason } };
-  });
-  const known = all.filter(({ reading }) => reading.status === 'known');
-  const named = known.filter(({ database }) => isNamed(database));
-  const [first, ...others] = named.length > 0 ? named : known;
-  // The node may use a successor that is empty, and then the earlier database proves nothing.
-  const rivals = all.filter((each) => others.includes(each) || (first && isSuccessor(each.database, first.database)));
-  if (first !== undefined && rivals.length > 0) {
-    const names = [first, ...rivals].map(({ database }) => database).join(', ');
-    const reason = `it has several databases of this role: ${names}. Name the one in use as \`positions.databaseName\``;
-    return { component, database: names, reading: { status: 'unknown', reason } };
-  }
-  const unknownReading = all.find(({ reading }) => reading.status === 'unknown');
-  const none = { component, database: 'none', reading: { status: 'refused', reason: 'it has no database' } } as const;
-  return first ?? unknownReading ?? all[0] ?? none;
 }
 
 /** Pairs each component's recorded reading with the restored one. A file keeps the reading of its receipt. */

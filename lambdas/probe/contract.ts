@@ -4,7 +4,7 @@ import { defineStep } from '#core/step.ts';
 
 /**
  * Answers the fixed questions about one node, from inside its VPC. `PROBED_NODE`: a `ProbedNode` as JSON.
- * `RDS_CA_FILE`: the file with the only certificate authorities that are trusted for databases.
+ * `RDS_CA_FILE`: a file with certificate authorities to trust besides the bundled ones. It need not exist.
  */
 export const probe = defineStep({
   name: 'probe',

@@ -1,3 +1,4 @@
+import { tmpdir } from 'node:os';
 import { SecretsManagerClient } from '@aws-sdk/client-secrets-manager';
 import { createAwsClient } from '#aws/clients/create-client.ts';
 import { buildClientOptions } from '#aws/clients/request-handler.ts';
@@ -8,6 +9,7 @@ import { createSnapshotRestorer } from '#aws/snapshots/restores.ts';
 import { ProbedNode } from '#core/aws/probe.ts';
 import { serve } from '../serve.ts';
 import { createCaptureHttp } from '../start-capture/outbound.ts';
+import { writeAuthorities } from './authorities.ts';
 import { probe } from './contract.ts';
 import { type ProbePorts, run } from './run.ts';
 
@@ -15,7 +17,7 @@ export const handler = serve(probe, run, (env): ProbePorts => {
   const secrets = createAwsClient(SecretsManagerClient, buildClientOptions());
   return {
     deployed: ProbedNode.parse(JSON.parse(env.PROBED_NODE)),
-    caFile: env.RDS_CA_FILE,
+    caFile: writeAuthorities(process.env['AWS_REGION'] ?? '', env.RDS_CA_FILE, tmpdir()),
     rds: createSnapshotRestorer(createRdsClient()),
     readSecret: (arn) => readSecretValue(arn, secrets),
     signToken: signRdsToken,

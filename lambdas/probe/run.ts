@@ -12,10 +12,12 @@ import { buildOldName } from '#core/restore/rds-names.ts';
 import type { InputOf, OutputOf } from '#core/step.ts';
 import { sha256 } from '#io/crypto/digest.ts';
 import type { LoginTarget } from '#io/postgres/connection.ts';
+import { DatabaseNotReadable } from '#io/postgres/errors.ts';
 import { buildDatabaseUrl } from '#io/postgres/rds-url.ts';
 import { fetchAppStatus } from '#protocols/canton/splice/app-status.ts';
 import type { Calls } from '#protocols/contracts/fetched.ts';
 import { createDirectReader } from '#protocols/readers/database-reader.ts';
+import { FIRST_DATABASE, searchServer } from '#protocols/readers/search-server.ts';
 import { getProtocol } from '#protocols/step-protocols.ts';
 import type { probe } from './contract.ts';
 
@@ -75,10 +77,21 @@ async function openDatabase(
     isReplaced(identifier, database, deployed) ||
     isRestoredCopy(found, database, deployed);
   if (!isOwn) throw new ProbeRefused(`${identifier} is not a database of ${node}/${component}`, DEPLOY_REMEDY);
-  const url = await buildDatabaseUrl(database, found.endpoint, readSecret);
+
   const readLogin =
     database.rdsIam && (async (target: LoginTarget) => ({ user: target.user, password: await signToken(target) }));
-  return createDirectReader({ url, readLogin, sslRootCert: caFile }, getProtocol(deployed.protocol), {});
+  const protocol = getProtocol(deployed.protocol);
+  const toSource = (url: string) => ({ url, readLogin, sslRootCert: caFile });
+  const url = await buildDatabaseUrl(database, found.endpoint, readSecret, async (toUrl) => {
+    const { role } = database;
+    if (role !== undefined)
+      return searchServer(toSource(toUrl(FIRST_DATABASE)), { component, role }, protocol, { environment: {} });
+    throw new DatabaseNotReadable(
+      `the database of ${component} is not known, because its server has several components of its role`,
+      'Name the database of each in `positions.databaseName`, and deploy.',
+    );
+  });
+  return createDirectReader(toSource(url), protocol, {});
 }
 
 /** A recovery renames the database that it replaces. The name ends in its plan's id, and its length depends on the engine. */

@@ -23,7 +23,7 @@ const CaptureSettings = z.strictObject({
   /** `encryption.recipients` of the config. */
   recipients: z.array(z.string()).readonly(),
   /** The nodes that have a probe, with their registered identities. */
-  probed: z.array(z.object({ node: z.string(), identity: z.string().nullable() })),
+  probed: z.array(z.object({ node: z.string(), identity: z.string().nullable(), isAutomatic: z.boolean().optional() })),
   /** The nodes that have a secret for their OAuth token. */
   tokenSecrets: z.array(z.string()),
   sharedServers: SharedServers,

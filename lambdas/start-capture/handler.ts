@@ -57,9 +57,10 @@ export const handler = serve(startCapture, run, (env, journal, settings): StartC
       const { kind, id } = toRdsRef(source.rds);
       const reader = findProbe(order)?.openDatabase(component, id);
       if (reader === undefined) return undefined;
-      const identity = probed.find((each) => each.node === node)?.identity ?? undefined;
+      const own = probed.find((each) => each.node === node);
+      const about = { identity: own?.identity ?? undefined, isAutomatic: own?.isAutomatic };
       const readResourceId = async () => (await fetchRdsSourceFacts(deps.rds, kind, id))?.resourceId;
-      return inspectDatabase(order, { ...ports, reader, readResourceId, identity, protocol: getProtocol(protocol) });
+      return inspectDatabase(order, { ...ports, ...about, reader, readResourceId, protocol: getProtocol(protocol) });
     },
     captures: createCaptureDispatcher({
       trackers: createCaptureTrackers(deps),

@@ -18,6 +18,8 @@ export interface InspectPorts {
   readonly protocol: Protocol;
   /** The node's registered identity. */
   readonly identity: string | undefined;
+  /** Nobody has asked for this probe. */
+  readonly isAutomatic?: boolean | undefined;
   /** RDS's id of the instance or cluster that has the component's name now. */
   readonly readResourceId: () => Promise<string | undefined>;
   readonly vault: Vault;
@@ -29,20 +31,27 @@ type Part = Pick<CaptureOrder, 'node' | 'component' | 'role'>;
 /**
  * Looks into a database before its snapshot. Rejects, as a dump does, if the database is empty, is another node's, or
  * was dropped, unless its instance is a replacement. Any other failure is only noted, because a failing probe must never prevent a snapshot.
+ * An automatic probe may look at the wrong database, so it only notes what it finds until it has read the positions.
  */
 export async function inspectDatabase(part: Part, ports: InspectPorts): Promise<ProbeResult> {
   const { reader, protocol, identity, vault, clock } = ports;
   // A user that may read the positions but no other table still checks the backup.
   const inventory = readInventoryNotes(reader);
   const commitments = readCommitmentsNote(part, reader.readCommitments, vault, clock.now());
+  const isUnproven = async () => ports.isAutomatic === true && !(await wasProbedBefore(vault, part));
   try {
     const reading = await createValidatingPositionReader(protocol, part, identity)(reader.readPositions);
     const result = recordReading(reading, protocol, clock.now());
     const found = await inventory;
+    if (result.reading !== undefined && (await isUnproven())) {
+      await commitments;
+      const why = reading.status === 'unknown' ? reading.reason : 'its database has no position';
+      return { notes: { [PROBE_NOTE.failure]: `${why}. ${UNPROVEN_REMEDY}` } };
+    }
     return { ...result, ...found, notes: { ...result.notes, ...found.notes, ...(await commitments) } };
   } catch (error) {
     await Promise.all([inventory, commitments]);
-    const loss = await toLoss(error, part, vault);
+    const loss = (await isUnproven()) ? undefined : await toLoss(error, part, vault);
     // Only a stored backup records a replacement, which pages at once.
     if (loss !== undefined && !(await isReplaced(part, ports))) throw loss;
     const why = error instanceof LedgerholdError ? `${error.message}. ${error.remedy}` : getErrorMessage(error);
@@ -60,6 +69,8 @@ async function readInventoryNotes(reader: InspectPorts['reader']): Promise<Probe
     return { notes: { [SCHEMA_NOTE.unread]: getErrorMessage(error) } };
   }
 }
+
+const UNPROVEN_REMEDY = 'If the node runs, name its database in `positions.databaseName`, and deploy.';
 
 const DROPPED_REMEDY =
   'An earlier backup has read it. If it was dropped, recover the node with `ledgerhold restore run`. If it was renamed, correct `positions.databaseName`.';

@@ -83,7 +83,19 @@ export function listSnapshotQuotaRemarks(
   return computeSnapshotBudgets(nodes, effectiveRetention, limits).map((budget) => {
     if (budget.failsOnDay !== undefined) {
       const { text, remedy } = describeBudgetOverrun(budget, nodes, limits, aws?.region);
-      return toRemark({ id: `${budget.kind}-snapshot-quota`, message: `${text}${by}`, remedy, isRefused: true });
+      const untested = nodes.map((node) => ({ ...node, testEveryDays: undefined }));
+      const fitsUntested = computeSnapshotBudgets(untested, effectiveRetention, limits).every(
+        ({ failsOnDay }) => failsOnDay === undefined,
+      );
+      const other = fitsUntested
+        ? ' They would fit without restore tests, which keep the tested backup: `testRestoreEvery: false` turns those off.'
+        : '';
+      return toRemark({
+        id: `${budget.kind}-snapshot-quota`,
+        message: `${text}${by}`,
+        remedy: `${remedy}${other}`,
+        isRefused: true,
+      });
     }
 
     const request = findQuotaRequest(budget, aws?.region);

@@ -1,7 +1,8 @@
-import { Annotations, Resource } from 'aws-cdk-lib';
+import { Resource } from 'aws-cdk-lib';
 import { CfnDBCluster, CfnDBInstance } from 'aws-cdk-lib/aws-rds';
 import { type ISecret, SecretTargetAttachment } from 'aws-cdk-lib/aws-secretsmanager';
 import type { Construct } from 'constructs';
+import type { SetNode } from '#config/nodes.ts';
 import type { ComponentProps, Database, NodeProps, PositionsProps, Settings } from '../props.ts';
 import { PropsInvalid } from '../props-invalid.ts';
 import { refuseAtSynthesis } from '../refusals.ts';
@@ -21,12 +22,14 @@ export class Components {
   }
 
   /** Throws `PropsInvalid`. */
-  toConfig(node: NodeProps): Settings {
+  toConfig(node: NodeProps, probe: SetNode['probe']): Settings {
     const entries = Object.entries(node.components ?? {});
-    return Object.fromEntries(entries.map(([name, each]) => [name, this.#toComponent(toComponentProps(each), node)]));
+    return Object.fromEntries(
+      entries.map(([name, each]) => [name, this.#toComponent(toComponentProps(each), node, probe)]),
+    );
   }
 
-  #toComponent(component: ComponentProps, { name, vpc, probe, archive }: NodeProps): Settings {
+  #toComponent(component: ComponentProps, { name, vpc, archive }: NodeProps, probe: SetNode['probe']): Settings {
     assertNoJsonSecret(component);
 
     const { database, positions, ...rest } = component;
@@ -38,9 +41,14 @@ export class Components {
 
     // A secret names one database, so it cannot stand for two components.
     const isAlone = this.#all.filter((each) => each.database === database).length === 1;
-    const login = toPositions(database, positions, (vpc ?? probe ?? archive) !== undefined && isAlone);
-    if ((probe ?? archive) !== undefined && lacksDatabaseName(database, login))
-      this.#reportUnnamed(database, archive !== undefined);
+    // A dump needs a name. Whoever has asked for a probe of a whole instance relies on the name in its secret.
+    const isSearched = probe !== undefined && archive === undefined && (probe.automatic === true || !isAlone);
+    const given = toPositions(database, positions, isSearched || ((vpc ?? probe ?? archive) !== undefined && isAlone));
+    const login = isSearched && given && positions === undefined ? { ...given, findDatabase: true } : given;
+    if (archive !== undefined && lacksDatabaseName(database, login)) {
+      const text = `the secret of ${database.node.path} names no database, so every dump of its archive fails. Give its component \`positions: { databaseName }\`.`;
+      refuseAtSynthesis(this.#scope, 'ledgerhold:database-name', () => text);
+    }
     if (isSecret(login?.['url'])) this.logins.add(login['url']);
 
     const master = findOwnSecret(database);
@@ -52,19 +60,9 @@ export class Components {
       ? { ...common, rdsCluster: database.clusterIdentifier }
       : { ...common, rds: database.instanceIdentifier };
   }
-
-  /** Snapshots are taken without the probe, but an archive has nothing to dump. */
-  #reportUnnamed(database: Database, isArchived: boolean): void {
-    const id = 'ledgerhold:database-name';
-    const describe = (consequence: string) =>
-      `the secret of ${database.node.path} names no database, so ${consequence}. Give its component \`positions: { databaseName }\`.`;
-
-    if (isArchived) refuseAtSynthesis(this.#scope, id, () => describe('every dump of its archive fails'));
-    else Annotations.of(database).addWarningV2(id, describe('Ledgerhold cannot read its positions'));
-  }
 }
 
-const listComponents = (node: AnyNodeProps): ComponentProps[] =>
+export const listComponents = (node: AnyNodeProps): ComponentProps[] =>
   isChain(node) ? [] : Object.values(node.components ?? {}).map(toComponentProps);
 
 export const hasDumps = (node: AnyNodeProps): boolean =>
@@ -84,7 +82,7 @@ function assertNoJsonSecret({ database, dumpFrom }: ComponentProps): void {
 export const toComponentProps = (given: Database | ComponentProps): ComponentProps =>
   isPlainObject(given) ? (given as ComponentProps) : { database: given as Database };
 
-const findOwnSecret = (database: Database): ISecret | undefined =>
+export const findOwnSecret = (database: Database): ISecret | undefined =>
   'secret' in database && isSecret(database.secret) ? database.secret : undefined;
 
 /** The secret of an instance or cluster names a database only if that was created with one. An imported one is not known. */

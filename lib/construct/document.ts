@@ -28,7 +28,8 @@ export function toConfigDocument(
   const props = sortFields(written) as LedgerholdProps;
   const components = new Components(scope, props.nodes);
   const nodes = props.nodes.map((node) => {
-    const keys = merge(toNodeKeys(node, components), placeNode(node));
+    const placed = placeNode(node);
+    const keys = merge(toNodeKeys(node, components, placed.probe), placed);
     return merge(keys, node.settings);
   });
 
@@ -44,14 +45,14 @@ export function toConfigDocument(
   return { document, secrets, logins: components.logins, databases: components.databases };
 }
 
-function toNodeKeys(node: AnyNodeProps, components: Components): Settings {
+function toNodeKeys(node: AnyNodeProps, components: Components, probe: SetNode['probe']): Settings {
   const enabled = node.enabled ?? true;
   if (isChain(node)) return { ...toConfigKeys(node, CHAIN_PROPS), enabled };
 
   return {
     ...toConfigKeys(node, NODE_PROPS),
     enabled,
-    components: node.components && components.toConfig(node),
+    components: node.components && components.toConfig(node, probe),
     fargate: hasDumps(node) ? {} : undefined,
   };
 }

@@ -20,11 +20,12 @@ function assertRows(at: string, props: object, table: AnyPropTable): void {
     if (row === undefined)
       throw new PropsInvalid(`\`${at}${name}\` is not a prop`, formatSuggestion(name, Object.keys(table)));
 
+    if (row.isSwitch && typeof value === 'boolean') continue;
     if (value === null || (row.isObject && !isPlainObject(value)))
       throw new PropsInvalid(`\`${at}${name}\` has the wrong type`, 'Give what its type says, or leave it out.');
 
-    if (row.needsTests && Object(props).testRestoreEvery === undefined)
-      throw new PropsInvalid(`\`${name}\` has no schedule`, 'Give `testRestoreEvery` too.');
+    if (row.needsTests && Object(props).testRestoreEvery === false)
+      throw new PropsInvalid(`\`${name}\` has no schedule`, 'Leave out either it or `testRestoreEvery: false`.');
 
     if (row.fields !== undefined) assertRows(`${at}${name}.`, value, row.fields);
   }

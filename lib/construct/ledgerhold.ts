@@ -38,6 +38,7 @@ import { createSchedulesLast } from '../steps/first-deployment.ts';
 import { getSecondVaultLocation } from '../storage/second-vault-location.ts';
 import type { Storage } from '../storage/storage.ts';
 import { applyAdoptedVault, refuseEmptyVault } from './adopted-vault.ts';
+import { Defaults } from './defaults.ts';
 import { toConfigDocument } from './document.ts';
 import { assertUsableEarlierKeys, importRetainedKeys } from './earlier-stack.ts';
 import { assertUsableGenesisFiles, omitGenesisPaths } from './genesis.ts';
@@ -54,7 +55,7 @@ import {
   shareDatabaseKey,
 } from './own-resources.ts';
 import { checkOwnVpcs, placeFunctions, placeRestoreTests } from './own-vpc.ts';
-import { isChain, isPlainObject, merge } from './prop-values.ts';
+import { getRequestedProbe, isChain, isPlainObject, merge } from './prop-values.ts';
 import { parseDocumentWithTokens } from './tokens.ts';
 
 /** Only `fromConfigFile` gives it: the file from which the paths in `settings` start. */
@@ -103,7 +104,9 @@ export class Ledgerhold extends Construct implements IConnectable {
     const stacks = readNodeStacks(stack, written?.nodes);
     assertKnownProps(written);
     assertUsableEarlierKeys(written);
-    const props = importRetainedKeys(this, applyAdoptedVault(this, written));
+    const adopted = importRetainedKeys(this, applyAdoptedVault(this, written));
+    const protection = new Defaults(this, adopted, written.adoptedVault !== undefined);
+    const { props } = protection;
     const { testRestoreStack: tests } = props;
     if (tests !== undefined && !Stack.isStack(tests))
       throw new PropsInvalid('`testRestoreStack` is not a Stack', 'Give the construct, not its name.');
@@ -114,9 +117,9 @@ export class Ledgerhold extends Construct implements IConnectable {
     const placeNode: Parameters<typeof toConfigDocument>[2] = (node) => {
       const vpc = networks.place(node);
       const other = isChain(node) ? undefined : stacks.get(node.name);
-      const probe = isChain(node) ? undefined : networks.placeProbe(node);
+      const probe = isChain(node) ? undefined : networks.placeProbe(node, protection.findProbe(node.name));
       const ofArchive = isChain(node) ? undefined : networks.placeArchive(node);
-      networks.connectCluster(node);
+      networks.connectCluster(node, probe);
       const group = other && { stackGroup: other.node.addr.slice(0, 40) };
       return {
         ...(vpc && { vpc }),
@@ -154,7 +157,10 @@ export class Ledgerhold extends Construct implements IConnectable {
         ...given,
         props.vpc,
         props.testRestoreVpc,
-        ...props.nodes.flatMap((node) => [node.vpc, isChain(node) ? undefined : node.probe?.vpc]),
+        ...props.nodes.flatMap((node) => [
+          node.vpc,
+          isChain(node) ? undefined : (protection.findProbe(node.name) ?? getRequestedProbe(node))?.vpc,
+        ]),
       ],
     };
     markIfCrowded(stack, document, parsed.config.nodes.length);
@@ -165,6 +171,7 @@ export class Ledgerhold extends Construct implements IConnectable {
           : [stacks.get(findArchiveSource(parsed.config, node)?.name ?? node) ?? this, getStackName(network, kind)],
       restoreTokens: parsed.restoreTokens,
       own: props,
+      decidedByProps: !(FILE in props) ? { hasDefaultTests: protection.hasTests } : undefined,
       grants,
       document: pinGroups(omitGenesisPaths(document, props), parsed.config),
     });
@@ -184,6 +191,7 @@ export class Ledgerhold extends Construct implements IConnectable {
       inheritPermissionsBoundary(secondStack, watch.watchdog.role);
     }
     addRemarks(this, [...listRemarks(), ...listIdlePropRemarks(written, parsed.config)]);
+    if (!(FILE in props)) addRemarks(this, protection.listRemarks(parsed.config));
     this.bucket = storage.bucket as IBucket;
     this.encryptionKey = storage.envelopeKey;
     this.signingKey = storage.signingKey;

@@ -26,19 +26,20 @@ import { hasMembersWithAwsAccount } from '../members/list.ts';
 import { listMissingEndpoints } from '../network/api-routes.ts';
 import { listCaptureVpcEndpoints, listChainVpcEndpoints } from '../network/private-network.ts';
 import { openClusterEndpoint } from '../operator/eks-deployment.ts';
-import type { CommonNodeProps, Database, NodeProps } from '../props.ts';
+import type { CommonNodeProps, Database, NodeProps, ProbeProps } from '../props.ts';
 import { PropsInvalid } from '../props-invalid.ts';
 import { addRefusal } from '../refusals.ts';
 import { toComponentProps } from './components.ts';
 import { assertSameEnvironment } from './own-resources.ts';
-import { isDatabase } from './prop-values.ts';
+import { getRequestedProbe, isDatabase } from './prop-values.ts';
 
 type Placement = {
   readonly [Prop in 'vpc' | 'vpcSubnets' | 'securityGroups' | 'connectsTo']?: CommonNodeProps[Prop] | undefined;
 };
 
 /** Only a database that the app defines knows its VPC. */
-const findVpc = (database: Database): IVpc | undefined => ('vpc' in database ? (database.vpc as IVpc) : undefined);
+export const findVpc = (database: Database): IVpc | undefined =>
+  'vpc' in database ? (database.vpc as IVpc) : undefined;
 
 function getPlacementBesideDatabases(node: NodeProps, own: Placement): Placement {
   const databases = Object.values(node.components ?? {})
@@ -71,25 +72,28 @@ export class NodeNetworks extends Construct {
   }
 
   /** Opens the node's databases to its probe. Returns undefined if it has none. Throws `PropsInvalid`. */
-  placeProbe(node: NodeProps): SetNode['probe'] {
-    const { name, probe } = node;
+  placeProbe(node: NodeProps, byDefault: ProbeProps | undefined): SetNode['probe'] {
+    const { name } = node;
+    const probe = byDefault ?? getRequestedProbe(node);
     if (probe === undefined) return undefined;
     const placement = getPlacementBesideDatabases(node, probe);
     const { subnets, securityGroups } = this.#place(`the probe of ${name}`, placement, `Ledgerhold probes ${name}`);
-    return { subnets, securityGroups };
+    return { subnets, securityGroups, ...(byDefault && { automatic: true }) };
   }
 
   /** The same for the dump tasks of its archive. */
   placeArchive(node: NodeProps): VpcPlacement | undefined {
-    const { name, probe, archive } = node;
+    const { name, archive } = node;
+    const probe = getRequestedProbe(node);
     if (archive === undefined) return undefined;
     const placement = getPlacementBesideDatabases(node, { ...(archive.vpc === undefined && probe), ...archive });
     return this.#place(toArchiveName(name), placement, `Ledgerhold archives ${name}`);
   }
 
   /** Opens the node's cluster on EKS to its function. Call it after the node and its probe are placed. */
-  connectCluster(node: CommonNodeProps): void {
-    const inherited = this.#givenGroups.get(`the probe of ${node.name}`) ?? this.#givenGroups.get(node.name);
+  connectCluster(node: CommonNodeProps, probe: SetNode['probe']): void {
+    const ofProbe = probe?.automatic === true ? undefined : this.#givenGroups.get(`the probe of ${node.name}`);
+    const inherited = ofProbe ?? this.#givenGroups.get(node.name);
     openClusterEndpoint(node, inherited ?? []);
   }
 

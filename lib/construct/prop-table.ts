@@ -21,10 +21,12 @@ import { isSecret } from './prop-values.ts';
 export type Row<Value, Props> = {
   /** The prop must be a plain object. */
   readonly isObject?: true;
-  /** The prop is refused without `testRestoreEvery`. */
+  /** `true` and `false` may stand for the object. */
+  readonly isSwitch?: true;
+  /** The prop turns the restore tests on, and is refused with `testRestoreEvery: false`. */
   readonly needsTests?: true;
   /** The rows of the prop's own fields. Their keys start at `key`. */
-  readonly fields?: PropTable<Value>;
+  readonly fields?: PropTable<Exclude<Value, boolean>>;
 } & (
   | { readonly key: null }
   | {
@@ -74,7 +76,8 @@ export const NETWORK_PROPS: PropTable<LedgerholdProps> = {
   recipients: { key: 'encryption.recipients' },
   secondVault: { key: 'secondVault', isObject: true, fields: SECOND_VAULT },
   earlierKeys: { key: 'signing.earlier', convert: (keys) => (keys.length === 0 ? undefined : keys) },
-  testRestoreEvery: { key: 'aws.drills.every' },
+  // `chooseDefaults` has replaced `true`, and a missing value.
+  testRestoreEvery: { key: 'aws.drills.every', convert: (every) => (every === false ? undefined : every) },
   testRestoreOldestEvery: { key: 'aws.drills.oldestEvery', needsTests: true },
   testRestoreInFargate: { key: 'aws.drills.fargate', needsTests: true },
   testRestoreVpc: { ...RESOURCE, needsTests: true },
@@ -123,7 +126,7 @@ export const NODE_PROPS: PropTable<NodeProps> = {
   // `Components` converts them, and collects their databases.
   components: { key: null, isObject: true },
   // `NodeNetworks` places it.
-  probe: { key: null, isObject: true, fields: VPC },
+  probe: { key: null, isObject: true, isSwitch: true, fields: VPC },
 };
 
 export const CHAIN_PROPS: PropTable<ChainProps> = {

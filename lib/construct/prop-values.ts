@@ -1,10 +1,14 @@
 import type { ISecret } from 'aws-cdk-lib/aws-secretsmanager';
 import { Construct } from 'constructs';
-import type { ChainProps, Database, NodeProps, Settings } from '../props.ts';
+import type { ChainProps, Database, NodeProps, ProbeProps, Settings } from '../props.ts';
 
 export type AnyNodeProps = NodeProps | ChainProps;
 
 export const isChain = (node: AnyNodeProps): node is ChainProps => node.protocol === 'ethereum';
+
+/** The probe that a node asks for. */
+export const getRequestedProbe = ({ probe }: NodeProps): ProbeProps | undefined =>
+  typeof probe === 'boolean' ? (probe ? {} : undefined) : probe;
 
 const hasField = (value: unknown, name: string): boolean => Construct.isConstruct(value) && name in value;
 export const isSecret = (value: unknown): value is ISecret => hasField(value, 'secretArn');

@@ -1,4 +1,4 @@
-import { CfnOutput } from 'aws-cdk-lib';
+import { CfnOutput, Stack } from 'aws-cdk-lib';
 import { CfnSchedule } from 'aws-cdk-lib/aws-scheduler';
 import type { StateMachine } from 'aws-cdk-lib/aws-stepfunctions';
 import { Construct } from 'constructs';
@@ -67,7 +67,8 @@ export class Drills extends Construct {
     const { storage, watch, nodes, everyDays, oldestEveryDays, decrypts = false } = props;
     applyAwsTarget(this, props.aws);
     markPartAdded(storage, 'drills');
-    const zones = nodes.some(({ clusters }) => clusters) ? 3 : 2;
+    // Only a Multi-AZ cluster needs three zones. us-west-1 gives most accounts two, and has no such clusters.
+    const zones = nodes.some(({ clusters }) => clusters) && Stack.of(this).region !== 'us-west-1' ? 3 : 2;
     this.network = new IsolatedNetwork(this, 'Network', { zones, existing: props.testVpc });
     this.steps = new DrillSteps(this, 'Steps', {
       storage,

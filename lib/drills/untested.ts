@@ -1,12 +1,13 @@
 import { getCaptureSources } from '#config/aws/capture-sources.ts';
 import { MAX_TASK_NODES, planCopyDrillTasks, planDrillTasks } from '#config/aws/drill-tasks.ts';
 import { getDrilledNodes } from '#config/aws/drilled-nodes.ts';
+import { listRdsNodes } from '#config/aws/snapshots.ts';
 import { isSecondVaultCopiedOnAws } from '#config/from-aws.ts';
 import { isChainNode } from '#config/order.ts';
 import type { Config } from '#config/schema.ts';
 import type { Remark } from '../app/remarks.ts';
 
-const PROPS = ['`testRestoreEvery` and `testRestoreInFargate`', '`clientImage`', '`secondVault.testRestore`'];
+const PROPS = ['`testRestoreInFargate: {}`', '`clientImage`', '`secondVault.testRestore`'];
 const KEYS = ['`aws.drills: { every: 30 days, fargate: {} }`', '`restore.image`', '`secondVault.drills`'];
 
 /** A note, because no setting of this network would resolve it. */
@@ -16,8 +17,17 @@ const TOO_MANY_COPIES: Remark = {
   warns: false,
 };
 
-/** Tests cost money, so none is on by default. These warnings name what is never restored. */
-export function listUntestedRemarks(config: Config, hasProps: boolean): Remark[] {
+/** Only props have default tests. A note and not a warning, because released apps deploy with `--strict`. */
+export function listUntestedSnapshotRemarks(config: Config): Remark[] {
+  const names = listRdsNodes(config).map(({ name }) => name);
+  if (config.aws?.drills !== undefined || names.length === 0) return [];
+
+  const text = `no test restores the RDS snapshots of ${names.join(', ')}. Set \`aws.drills: { every: 30 days }\`: see docs/aws/test.md.`;
+  return [{ id: 'ledgerhold:untested-snapshots', text, warns: false }];
+}
+
+/** Tests in Fargate need Docker, so they are not on by default. These warnings name what is never restored. */
+export function listUntestedRemarks(config: Config, hasProps: boolean, hasDefaultTests = false): Remark[] {
   const [tasks, image, copies] = hasProps ? PROPS : KEYS;
   const captured = getCaptureSources(config);
   const has = (node: string, kind: string) => Object.values(captured[node] ?? {}).some((source) => kind in source);
@@ -35,7 +45,8 @@ export function listUntestedRemarks(config: Config, hasProps: boolean): Remark[]
   const { drills } = config.aws ?? {};
   const leftOut = listOthers([...getDrilledNodes(config), ...(planDrillTasks(config)?.nodes ?? [])]);
   const isIdle = leftOut.length === listOthers().length;
-  const ignored = drills === undefined ? [] : leftOut.filter((name) => isIdle || !untested.includes(name));
+  const ignored =
+    drills === undefined || hasDefaultTests ? [] : leftOut.filter((name) => isIdle || !untested.includes(name));
   const copied = isSecondVaultCopiedOnAws(config) ? listOthers(planCopyDrillTasks(config)?.nodes) : [];
   const canTestCopies = copied.length <= MAX_TASK_NODES;
   return [

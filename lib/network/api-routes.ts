@@ -1,5 +1,5 @@
 import { Annotations, AspectPriority, Aspects } from 'aws-cdk-lib';
-import { CfnRoute, CfnSubnet, CfnVPCEndpoint, Subnet } from 'aws-cdk-lib/aws-ec2';
+import { CfnRoute, CfnSubnet, CfnVPCEndpoint, type ISubnet, type IVpc, Subnet } from 'aws-cdk-lib/aws-ec2';
 import type { Construct } from 'constructs';
 import {
   describeMissingRoutes,
@@ -21,10 +21,27 @@ export function listMissingEndpoints(all: readonly Construct[], vpcId: string, s
 
 const networkParts = new WeakMap<Construct, readonly Construct[]>();
 
-/** The app's subnets, routes and endpoints. Searching the app again for each probe would take quadratic time. */
-function listNetworkParts(root: Construct): readonly Construct[] {
-  const isPart = (each: Construct) => [Subnet, CfnRoute, CfnVPCEndpoint].some((type) => each instanceof type);
-  return networkParts.getOrInsertComputed(root, () => root.node.findAll().filter(isPart));
+/** The app's subnets, routes and endpoints so far. */
+export const findNetworkParts = (root: Construct): readonly Construct[] =>
+  root.node.findAll().filter((each) => [Subnet, CfnRoute, CfnVPCEndpoint].some((type) => each instanceof type));
+
+/** Searching the app again for each probe would take quadratic time. */
+const listNetworkParts = (root: Construct): readonly Construct[] =>
+  networkParts.getOrInsertComputed(root, findNetworkParts);
+
+/** The services to which one of the subnets has no known route. An imported subnet has one if it is private. */
+export function listUnreachedServices(
+  parts: readonly Construct[],
+  vpc: IVpc,
+  subnets: readonly ISubnet[],
+  services: readonly string[],
+): string[] {
+  const missing = subnets.flatMap((subnet) => {
+    const routes = findSubnetRoutes(parts, subnet.subnetId);
+    if (routes === undefined && vpc.privateSubnets.includes(subnet)) return [];
+    return findRouteGap({ services }, routes)?.missing ?? [];
+  });
+  return [...new Set(missing)];
 }
 
 interface RouteSubject {

@@ -11,7 +11,7 @@ import { StepLambda } from '../steps/step-lambda.ts';
 import type { Storage } from '../storage/storage.ts';
 import { allowRdsLogins } from './rds-logins.ts';
 
-/** Lambda's Node.js runtimes keep Amazon's certificate authorities here, including those of RDS. */
+/** Where Lambda's Node.js runtimes have kept Amazon's certificate authorities. The probe also has those of RDS itself. */
 const RDS_CA_FILE = '/var/runtime/ca-cert.pem';
 
 /** The Lambda that reads one node's RDS databases from inside their VPC. It has no access to the vault. */
@@ -32,7 +32,8 @@ export class DatabaseProbe extends StepLambda<typeof probe> {
     });
     this.deployment = deployment;
     (this.lambda.node.defaultChild as CfnFunction).functionName = getProbeName(network, node, sha256);
-    requireApiRoutes(this, `the probe of ${node}`, placement.subnets, ['rds', 'secretsmanager']);
+    if (deployment.isAutomatic !== true)
+      requireApiRoutes(this, `the probe of ${node}`, placement.subnets, ['rds', 'secretsmanager']);
   }
 }
 

@@ -56,6 +56,7 @@ export class StartCapture extends StepLambda<typeof startCapture> {
     const probed = probes.map(({ deployment }) => ({
       node: deployment.probed.node,
       identity: deployment.identity ?? null,
+      ...(deployment.isAutomatic === true && { isAutomatic: true }),
     }));
     const tokenSecrets = listNodesWithTokenSecret(nodes, captures);
     const tokens = new TokenSecrets(scope, 'Tokens', storage.network, tokenSecrets);
@@ -101,7 +102,7 @@ export class StartCapture extends StepLambda<typeof startCapture> {
         allowInvoking(role, probeArns, 'It asks a node’s probe about each database before its snapshot.');
       },
     });
-    if (vpc !== undefined && probes.length > 0)
+    if (vpc !== undefined && probes.some(({ deployment }) => deployment.isAutomatic !== true))
       requireApiRoutes(this, 'the backup step that invokes the probe', vpc.subnets, ['lambda']);
   }
 }

@@ -8,7 +8,7 @@ import { addRemarks, type Remark, toRemark } from '../app/remarks.ts';
 import { ChainBackup } from '../chain/backup.ts';
 import { buildDrillsProps, Drills } from '../drills/drills.ts';
 import { buildDrillTasksProps, DrillTasks } from '../drills/tasks.ts';
-import { listUntestedRemarks } from '../drills/untested.ts';
+import { listUntestedRemarks, listUntestedSnapshotRemarks } from '../drills/untested.ts';
 import { MemberApi } from '../members/api.ts';
 import { Delivery } from '../members/delivery.ts';
 import { buildDeliveryProps, buildMemberApiProps } from '../members/list.ts';
@@ -37,11 +37,13 @@ export interface PartsOptions extends Pick<GroupBackupProps, 'own' | 'document'>
   readonly restoreTokens?: <T>(props: T) => T;
   /** The app's databases and secrets, which allow narrower grants than their names. */
   readonly grants?: GrantContext;
+  /** Set if the nodes come from props. The construct then reports missing probes and tests of snapshots itself. */
+  readonly decidedByProps?: { readonly hasDefaultTests: boolean } | undefined;
 }
 
 /** Creates all that a config needs in its first account. Returns the first group, which has the vault. */
 export function createParts(config: Config, options: PartsOptions): GroupBackup {
-  const { own = {}, document, restoreTokens = (props) => props } = options;
+  const { own = {}, document, decidedByProps, restoreTokens = (props) => props } = options;
   const [first, ...others] = restoreTokens(buildBackupProps(config));
   const place: PartsOptions['place'] = (part) => {
     const [scope, id] = options.place(part);
@@ -50,7 +52,9 @@ export function createParts(config: Config, options: PartsOptions): GroupBackup 
   };
   const placeGroup = (group: number, node?: string) =>
     place({ kind: { group }, id: 'LedgerBackup', title: 'backup of', node });
-  const remarks = adaptToOwnTopics(first.remarks ?? [], own);
+  const remarks = adaptToOwnTopics(first.remarks ?? [], own).filter(
+    ({ id }) => decidedByProps === undefined || id !== 'ledgerhold:no-probe',
+  );
   const recovery = first.recovery && { ...first.recovery, grants: options.grants };
   const main = new GroupBackup(...placeGroup(1), { ...first, remarks, own, document, recovery });
   const shared = { storage: main.storage, watch: main.watch };
@@ -77,7 +81,8 @@ export function createParts(config: Config, options: PartsOptions): GroupBackup 
   if (drills && inRds) new Drills(drills, 'Drills', { ...inRds, ...shared });
   if (drills && inFargate) new DrillTasks(drills, 'DrillTasks', { ...inFargate, ...shared });
   const isConstruct = options.own !== undefined;
-  addRemarks(main, listUntestedRemarks(config, isConstruct));
+  addRemarks(main, listUntestedRemarks(config, isConstruct, decidedByProps?.hasDefaultTests));
+  if (decidedByProps === undefined) addRemarks(main, listUntestedSnapshotRemarks(config));
   add(
     'MemberApi',
     'the API of the members of',

@@ -14,7 +14,7 @@ const PLACE_NODES =
 
 /** What to move, by what a stack contains. */
 const REMEDIES = {
-  construct: `${PLACE_NODES} Only the first node must stay. Give restore tests a \`testRestoreStack\`. Move your own resources, such as databases and the roles of \`grantRestore\`, into other stacks. With a config file, use \`createStacks\`. If nothing is left to move, divide the nodes between two networks.`,
+  construct: `${PLACE_NODES} Only the first node must stay. Give restore tests a \`testRestoreStack\`, or turn off the defaults with \`testRestoreEvery: false\` and \`probe: false\`. Move your own resources, such as databases and the roles of \`grantRestore\`, into other stacks. With a config file, use \`createStacks\`. If nothing is left to move, divide the nodes between two networks.`,
   nodes: PLACE_NODES,
   tests: 'Keep only the restore tests in this stack. If it has nothing else, divide the nodes between two networks.',
   sources:

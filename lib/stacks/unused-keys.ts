@@ -9,7 +9,7 @@ import { buildBackupProps } from './backup-props.ts';
 const MISLEADING_KEY = /^(notify\.|secondVault\.|restoreTests$)/;
 
 /** Restore tests and the recovery workflow read these in the config that the stack stores. */
-const STORED_KEY = /\.(positions\.(url|databaseName)|eks\.replicasIgnored)$/;
+const STORED_KEY = /\.(positions\.(url|databaseName|findDatabase)|eks\.replicasIgnored)$/;
 
 /**
  * Gives a copy of the config that notices which keys are read. Once the stacks are built from it, `listRemarks` names

@@ -213,10 +213,24 @@ describeWithPostgres('the database probe', () => {
 
   test.each([
     ['ledger', 'dropped', 'NoSuchDatabase'],
-    ['ledger', undefined, 'ProbeUnavailable'],
+    ['ledger', undefined, 'DatabaseNotReadable'],
     ['deleted', 'postgres', 'ProbeUnavailable'],
   ])('the instance %s with the database %s fails with %s', async (id, databaseName, name) => {
     await expect(readOffset(id, createPorts({}, { databaseName }))).rejects.toMatchObject({ name });
+  });
+
+  describe('without the name of a database', () => {
+    const search = { databaseName: undefined, role: 'participant' };
+    const readSecret = async () => JSON.stringify({ username: 'postgres', password: server.password, dbname: 'other' });
+
+    test('the probe finds it by its tables', async () => {
+      expect(await readOffset('ledger', createPorts({}, search))).toBe('7');
+    });
+
+    test('the name in the secret counts, unless the config has `findDatabase`', async () => {
+      await expect(readOffset('ledger', createPorts({ readSecret }, search))).rejects.toBeInstanceOf(NoSuchDatabase);
+      expect(await readOffset('ledger', createPorts({ readSecret }, { ...search, findDatabase: true }))).toBe('7');
+    });
   });
 
   test('the probe asks the configured app for its readiness and version', async () => {
@@ -248,7 +262,7 @@ test('probes with the longest names differ, and fit Lambda’s limit', () => {
 });
 
 /** A validator without an identities component, whose backup steps run on a fake RDS. */
-function createValidator({ isShared = false, identity = undefined as string | undefined } = {}) {
+function createValidator({ isShared = false, identity = undefined as string | undefined, isAutomatic = false } = {}) {
   let time = START;
   const now = () => new Date(time);
   const { identities: _, ...roles } = splice.roles;
@@ -285,7 +299,7 @@ function createValidator({ isShared = false, identity = undefined as string | un
         readNotes: async () => ({ packages: 'none', 'schema.version': '7.0' }),
       };
       const readResourceId = async () => rds.state.instances.get(order.role)?.shape.DbiResourceId;
-      return inspectDatabase(order, { ...deps, protocol, identity, reader, readResourceId });
+      return inspectDatabase(order, { ...deps, protocol, identity, isAutomatic, reader, readResourceId });
     };
     Object.assign(steps.ports, { captures, inspect });
     await steps.claim();
@@ -347,6 +361,27 @@ describe('a snapshot backup with a probe', () => {
       expect(await readRollbacks()).toMatchObject([{ seq: 1, drops: [{ from: 'db-participant', to: 'db-new' }] }]);
     },
   );
+
+  test.each([
+    ['an empty database', {}, undefined],
+    ['a database that is missing', dropped, undefined],
+    ['another participant', stranger, undefined],
+    ['an app without a position', healthy, buildAppFacts()],
+  ])('a default probe that has only ever seen %s notifies, and the backups stay restorable', async (_, answer, app) => {
+    const { backUp, check } = createValidator({ isAutomatic: true, identity: VALIDATOR_ID });
+    for (let n = 0; n < 4; n++) expect((await backUp(answer, app))?.verdict.status).toBe('proven');
+    expect(await check()).toMatchObject([
+      { level: 'ok', text: expect.stringContaining('toy-1/4') },
+      { level: 'warn', problem: 'PROBE_FAILED', alarm: 'SET_UNPROVEN' },
+    ]);
+  });
+
+  test('a default probe that has once read the positions notices an emptied database', async () => {
+    const { backUp } = createValidator({ isAutomatic: true });
+    for (const answer of [{}, healthy, down]) await backUp(answer);
+    await expect(backUp({})).rejects.toMatchObject({ name: 'WrongDatabase' });
+    for (let n = 0; n < 2; n++) expect((await backUp(healthy, buildAppFacts()))?.verdict.status).toBe('unknown');
+  });
 
   test('the first backup is refused if its participant is not the registered one', async () => {
     await expect(createValidator({ identity: VALIDATOR_ID }).backUp(stranger)).rejects.toMatchObject({

@@ -6,6 +6,7 @@ import { isSetNode } from '../order.ts';
 import type { Config } from '../schema.ts';
 import { omitArchives } from '../sets/archives.ts';
 import type { PathProblem } from '../yaml/source-map.ts';
+import { hasRequestedProbe } from './probes.ts';
 
 /** What a stack needs to deploy the function that stops and starts a node on EKS. */
 export interface EksFunctionPlan {
@@ -18,7 +19,9 @@ export interface EksFunctionPlan {
 
 function findPlacement(node: AnyNode): Partial<Record<keyof ProbePlacement, string[] | undefined>> {
   const own = node.deployment?.eks;
-  const inherited = (isSetNode(node) ? node.probe : undefined) ?? node.vpc;
+  // The subnets of a default probe need not reach the cluster.
+  const probe = isSetNode(node) && hasRequestedProbe(node) ? node.probe : undefined;
+  const inherited = probe ?? node.vpc;
   return {
     subnets: own?.subnets ?? inherited?.subnets,
     securityGroups: own?.securityGroups ?? inherited?.securityGroups,

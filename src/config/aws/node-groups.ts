@@ -28,7 +28,8 @@ const MAX_NODE_RESOURCES = 350;
 const estimateStackResourceCount = (group: NodeGroup, nodes: Config['nodes']): number =>
   group.nodes.reduce((sum, { run }) => sum + 10 + 2 * run.components.length, 0) +
   6 * Object.keys(group.fargate).length +
-  4 * group.probes.length +
+  // Counting the default probes would move deployed nodes to another group.
+  4 * group.probes.filter(({ isAutomatic }) => isAutomatic !== true).length +
   5 * omitArchives(nodes).filter(({ name, deployment }) => deployment?.eks && name in group.captures).length;
 
 /**

@@ -13,6 +13,8 @@ export interface ProbeDeployment {
   readonly probed: ProbedNode;
   /** The node's registered identity, with which backups compare that in its database. */
   readonly identity: string | undefined;
+  /** Nobody has asked for it, and the construct has checked its routes. */
+  readonly isAutomatic?: boolean;
 }
 
 const listRdsComponents = ({ components }: SetNode): [string, ComponentConfig][] =>
@@ -21,18 +23,44 @@ const listRdsComponents = ({ components }: SetNode): [string, ComponentConfig][]
 /** Whether a node has RDS databases that no backup looks into. */
 export const lacksProbe = (node: SetNode): boolean => node.probe === undefined && listRdsComponents(node).length > 0;
 
+export const hasRequestedProbe = ({ probe }: SetNode): boolean => probe !== undefined && probe.automatic !== true;
+
 export const describeMissingProbe = (nodes: string): { readonly message: string; readonly remedy: string } => ({
   message: `without \`probe\`, backups of ${nodes} do not detect an emptied database, a changed identity or a stalled node, and a recovery outside the VPC cannot check positions or clients`,
   remedy: 'Set `probe` on the node, and deploy: see docs/aws/set-up.md.',
 });
 
+/**
+ * The role by whose tables a component's database is found. Undefined if the server has another component of that role,
+ * because one of them would be mistaken for the other once that has lost its data.
+ */
+export function findSearchedRole(node: SetNode, component: string): string | undefined {
+  const all = listRdsComponents(node).map(([name, { role = name, rds, rdsCluster }]) => ({
+    name,
+    role,
+    server: `${rds} ${rdsCluster}`,
+  }));
+  const own = all.find(({ name }) => name === component);
+  const alike = all.filter(({ role, server }) => role === own?.role && server === own.server);
+  return alike.length === 1 ? own?.role : undefined;
+}
+
 /** Undefined if the node has no `probe`. */
 export function planProbe(network: string, node: SetNode): ProbeDeployment | undefined {
   if (node.probe === undefined) return undefined;
-  const databases = listRdsComponents(node).flatMap(([name, component]) => toProbedDatabase(name, component) ?? []);
+  const { subnets, securityGroups, automatic } = node.probe;
+  const databases = listRdsComponents(node).flatMap(([name, component]): ProbedDatabase[] => {
+    const database = toProbedDatabase(name, component);
+    if (database === undefined) return [];
+    if (database.databaseName !== undefined) return [database];
+
+    const findDatabase = component.positions?.findDatabase === true || undefined;
+    return [{ ...database, findDatabase, role: findSearchedRole(node, name) }];
+  });
   const { identities } = node as { readonly identities?: { readonly url?: string } };
   return {
-    placement: { ...node.probe },
+    placement: { subnets, securityGroups },
+    isAutomatic: automatic === true,
     probed: { network, node: node.name, protocol: node.protocol, databases, appUrl: identities?.url },
     identity: getSetLedger(node.protocol).getIdentity?.(node),
   };

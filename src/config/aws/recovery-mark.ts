@@ -37,7 +37,7 @@ export const omitRecoveryMark = (document: object): object =>
   Object.fromEntries(Object.entries(document).filter(([key]) => key !== 'recoveryStarted'));
 
 /** Undefined if no recovery is in progress. */
-function findRecoveryEnd({ recoveryStarted }: Config, now: Date): Date | undefined {
+export function findRecoveryEnd({ recoveryStarted }: Pick<Config, 'recoveryStarted'>, now: Date): Date | undefined {
   if (recoveryStarted === undefined) return undefined;
 
   const start = Date.parse(recoveryStarted);

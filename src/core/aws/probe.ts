@@ -154,6 +154,10 @@ export const ProbedDatabase = z.object({
   passwordSecret: z.string().optional(),
   rdsIam: z.literal(true).optional(),
   databaseName: z.string().optional(),
+  /** The name in the secret does not count. */
+  findDatabase: z.literal(true).optional(),
+  /** Set if a database without a name can be found by the tables of this role. */
+  role: z.string().optional(),
 });
 export type ProbedDatabase = z.infer<typeof ProbedDatabase>;
 

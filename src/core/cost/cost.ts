@@ -171,7 +171,7 @@ function estimateOperatingCosts(
 /** The schedule of the step that starts missing backups. */
 const PROBE_EVERY_SECONDS = 240;
 
-function estimateProbeCosts(nodes: readonly NodeLoad[], prices: Prices): CostLine[] {
+export function estimateProbeCosts(nodes: readonly Pick<NodeLoad, 'probedDatabases'>[], prices: Prices): CostLine[] {
   const logins = (sum(nodes, ({ probedDatabases = 0 }) => probedDatabases) * MONTH_SECONDS) / PROBE_EVERY_SECONDS;
   if (logins === 0) return [];
 
@@ -199,7 +199,10 @@ function estimateKeyCost(keys: number, runs: number, days: number, prices: Price
 }
 
 /** A drill restores each database once. The other parts of a drill cost a few cents. */
-function estimateDrillCosts(nodes: readonly NodeLoad[], prices: Prices): CostLine[] {
+export function estimateDrillCosts(
+  nodes: readonly Pick<NodeLoad, 'drillDays' | 'copyDrillDays' | 'snapshotGibibytes'>[],
+  prices: Prices,
+): CostLine[] {
   const drilled = nodes.flatMap(({ drillDays, copyDrillDays, snapshotGibibytes: sizes }) =>
     [drillDays ?? [], copyDrillDays ?? []].flat().map((days) => ({ times: MONTH_SECONDS / 86_400 / days, sizes })),
   );

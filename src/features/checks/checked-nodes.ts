@@ -7,9 +7,10 @@ import type { AnyNode } from '#config/nodes.ts';
 import { isChainNode } from '#config/order.ts';
 import { getRestoreAgeLimit } from '#config/restore/restore-policy.ts';
 import { canServeTest, getRestoreTestSeconds, WEEKLY_TESTS } from '#config/restore/restore-tests.ts';
+import type { Config } from '#config/schema.ts';
 import { getBackupNodes } from '#config/sets/backup-nodes.ts';
 import { getConfiguredSchedule, getTimeOfDay } from '#config/sets/every.ts';
-import { setting } from '#core/checks/remedy.ts';
+import { type Setting, setting } from '#core/checks/remedy.ts';
 import { getSetLedger } from '#protocols/registry.ts';
 import { hasKeySecrets } from '#protocols/schema/chain-node.ts';
 import type { SetNode } from '#protocols/schema/node-schema.ts';
@@ -17,6 +18,7 @@ import type { CheckedNode, ConfiguredSchedule } from '#vault/checks/ports.ts';
 import { listAllSourceAddresses, listDeployedSourceAddresses } from '../backup/source-addresses.ts';
 import type { Context } from '../shared/context.ts';
 import { readHeartbeat, toHeartbeat } from '../shared/schedules/schedules.ts';
+import { hasRds } from './conditions.ts';
 import type { LiveNodes } from './nodes/live-nodes.ts';
 
 /** Describes the config's nodes, and the private payloads of its chains, for the checks of the vault. */
@@ -60,10 +62,7 @@ export async function listConfiguredCheckedNodes(
       hasSecondVault: config.secondVault !== undefined,
       isReadBackOff: config.readBack?.perDay === 0,
       testEverySeconds: getRestoreTestSeconds(config, node),
-      testsSetting:
-        config.restoreTests === undefined && canServeTest(config, node)
-          ? setting('restoreTests', WEEKLY_TESTS)
-          : undefined,
+      testsSetting: findTestsSetting(config, node),
     };
     if (isChainNode(node))
       return { name, kind: 'chain', schedule: toSchedule(node), hasKeySecrets: hasKeySecrets(node), ...common };
@@ -91,4 +90,11 @@ export async function listConfiguredCheckedNodes(
       ...(secrets && { secrets }),
     };
   });
+}
+
+/** The setting that turns on a node's restore tests. Undefined if they are on, or cannot run. */
+function findTestsSetting(config: Config, node: AnyNode): Setting | undefined {
+  if (config.aws !== undefined && config.aws.drills === undefined && hasRds(node)) return setting('aws.drills');
+  const canServe = config.restoreTests === undefined && canServeTest(config, node);
+  return canServe ? setting('restoreTests', WEEKLY_TESTS) : undefined;
 }

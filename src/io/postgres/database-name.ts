@@ -8,9 +8,10 @@ import { parseConnection } from './connection.ts';
 export function findDatabaseName(positions: {
   readonly url?: unknown;
   readonly databaseName?: string | undefined;
+  readonly findDatabase?: boolean | undefined;
 }): string | undefined {
-  const { url, databaseName } = positions;
-  if (databaseName !== undefined || typeof url !== 'string') return databaseName;
+  const { url, databaseName, findDatabase } = positions;
+  if (databaseName !== undefined || findDatabase === true || typeof url !== 'string') return databaseName;
   if (!isJsonSecret(url)) return parseConnection({ url, sslRootCert: 'not needed for the name' }).database;
   const { dbname } = (tryParseJson(url) ?? {}) as { readonly dbname?: unknown };
   return typeof dbname === 'string' ? dbname : undefined;

@@ -10,11 +10,13 @@ const RdsSecret = z.object({ username: z.string(), password: z.string() });
 /**
  * Builds the address of a database at an endpoint. Only the user, the password and the database's name come from the
  * secrets, so a host or an `sslmode` in them has no effect. They are read each time, because they may be rotated.
+ * `search` gives the name of a database that has none in the config.
  */
 export async function buildDatabaseUrl(
-  { login, passwordSecret, databaseName }: ProbedDatabase,
+  { login, passwordSecret, databaseName, findDatabase }: ProbedDatabase,
   { host, port }: RdsEndpoint,
   readSecret: (arn: string) => Promise<string>,
+  search?: (toUrl: (database: string) => string) => Promise<string>,
 ): Promise<string> {
   const text = login.startsWith('arn:') ? await readSecret(login) : login;
   const credentials = parseCredentials(text, login);
@@ -23,11 +25,13 @@ export async function buildDatabaseUrl(
     ...credentials,
     password: own ?? credentials.password,
   };
-  const database = findDatabaseName({ url: text, databaseName });
+  const userInfo = [username, password].map(encodeURIComponent).join(':');
+  const toUrl = (database: string) => `postgres://${userInfo}@${host}:${port}/${encodeURIComponent(database)}`;
+
+  const database = findDatabaseName({ url: text, databaseName, findDatabase }) ?? (await search?.(toUrl));
   if (database === undefined)
     throw new ProbeUnavailable(`the secret ${login} names no database`, 'Set `positions.databaseName`, and deploy.');
-  const userInfo = [username, password].map(encodeURIComponent).join(':');
-  return `postgres://${userInfo}@${host}:${port}/${encodeURIComponent(database)}`;
+  return toUrl(database);
 }
 
 function parseCredentials(text: string, secret: string): z.infer<typeof RdsSecret> {

@@ -9,7 +9,7 @@ import { HELM_DATABASE, isProviderDatabase } from '../canton/other-databases.ts'
 import { RECOGNITION_QUERIES, recognizeDatabase } from '../canton/recognize.ts';
 
 /** Enough for a super validator with its earlier generations. A server with a hundred customers is shared in any case. */
-const MAX_INSPECTED = 24;
+export const MAX_INSPECTED = 24;
 
 /** Locked tables must not use up the probe's 55 seconds, because the names would be lost with the answer. */
 const INSPECTION_MILLISECONDS = 15_000;
@@ -21,11 +21,21 @@ const FIRST_USER_TABLE = `SELECT 1 FROM pg_class c JOIN pg_namespace n ON n.oid 
 
 type Contents = Pick<ServerDatabase, 'isEmpty' | 'identity' | 'readsFrom'>;
 
+/** All but the templates and the provider's. */
+export async function listDatabaseNames(source: PostgresSource, options: ToolOptions): Promise<string[]> {
+  const listed = await withDatabaseServer(source, options, (server) => server.listDatabases());
+  return listed.map(({ name }) => name).filter((name) => !isProviderDatabase(name));
+}
+
+export async function hasUserTables(source: PostgresSource, options: ToolOptions): Promise<boolean> {
+  await using session = await openSession(parseConnection(source), options);
+  return (await session.queryRows(FIRST_USER_TABLE)).length > 0;
+}
+
 /** Lists the databases on the server of `source`, with as much of their contents as shows whose they are. */
 export async function listServerDatabases(source: PostgresSource, options: ToolOptions): Promise<ServerDatabase[]> {
   const connection = parseConnection(source);
-  const listed = await withDatabaseServer(source, options, (server) => server.listDatabases());
-  const names = listed.map(({ name }) => name).filter((name) => !isProviderDatabase(name));
+  const names = await listDatabaseNames(source, options);
 
   // PostgreSQL's container image creates a database with the name of its user.
   const defaults = ['postgres', 'defaultdb', HELM_DATABASE, connection.user];

@@ -27,6 +27,10 @@ const Positions = Postgres.pick({ url: true, password: true, sslRootCert: true }
     .min(1)
     .optional()
     .describe('Replaces the database in url, which may also be a JSON secret of RDS'),
+  findDatabase: z
+    .boolean()
+    .optional()
+    .describe('With `probe`: finds the database by its tables, even if the secret names one. The construct sets it'),
 });
 
 /** How a component's database is replicated to its standby server. */
@@ -99,6 +103,13 @@ const Archive = z.strictObject({
   fargate: Fargate.prefault({}).describe('The size of the dump tasks. They always verify the server’s certificate'),
 });
 
+const Probe = ProbePlacement.extend({
+  automatic: z
+    .boolean()
+    .optional()
+    .describe('Until it has read a database’s positions, it fails no backup. The construct sets it on a default probe'),
+});
+
 const tasks = {
   fargate: Fargate.optional().describe('Dumps the databases in Fargate tasks of this size, in vpc'),
 };
@@ -128,7 +139,7 @@ export const defineSetNodeSchema = <Name extends string, More extends z.ZodRawSh
         .max(40)
         .optional()
         .describe('On AWS: any name. Nodes share a stack only if they have the same one, or none'),
-      probe: ProbePlacement.optional().describe(
+      probe: Probe.optional().describe(
         'On AWS: a Lambda that reads the node’s RDS databases for backups, `doctor` and recoveries. It logs in with `positions`',
       ),
       archive: Archive.optional().describe(

@@ -1,5 +1,5 @@
 import type { Recovery } from '#core/checks/findings.ts';
-import { advise, DEPLOY, setting } from '#core/checks/remedy.ts';
+import { advise, DEPLOY, type Remedy, setting } from '#core/checks/remedy.ts';
 import {
   type CheckFinding,
   getCopyDamageCause,
@@ -143,13 +143,28 @@ export const confirmationsCheck: VaultCheck = {
       : open.some((each) => each === keyConfirmed)
         ? `\`ledgerhold verify --deep --identity FILE\``
         : `\`ledgerhold verify ${node.kind === 'chain' ? '--all' : (recovery.backup ?? '--all')}\``;
-    const offer = node.testsSetting ? advise` For tests by \`serve\`, set ${node.testsSetting}.${DEPLOY}` : '';
+    const remedy = adviseConfirming(
+      node,
+      command,
+      open.some((each) => each === restoreTested),
+    );
 
     const isKeyUntested = open.every((each) => each === keyConfirmed && each.state === 'never');
     const problem = isKeyUntested ? KEY_UNTESTED : 'UNCONFIRMED';
-    return [{ ...toWarnFinding(problem, describe(open), advise`Run ${command}.${offer}`), occurrence: 'UNCONFIRMED' }];
+    return [{ ...toWarnFinding(problem, describe(open), remedy), occurrence: 'UNCONFIRMED' }];
   },
 };
+
+function adviseConfirming({ testsSetting }: CheckedNode, command: string, isTest: boolean): Remedy {
+  // Only the stack's workflow can restore snapshots, so the command fails without it.
+  if (testsSetting?.key === 'aws.drills')
+    return isTest
+      ? advise`Turn on restore tests with ${testsSetting}.${DEPLOY} Then run ${command}.`
+      : `Run ${command}.`;
+
+  const offer = testsSetting ? advise` For tests by \`serve\`, set ${testsSetting}.${DEPLOY}` : '';
+  return advise`Run ${command}.${offer}`;
+}
 
 export const restoreTestCheck: VaultCheck = {
   id: 'restore-test',

@@ -122,12 +122,6 @@ describe('the database probe', () => {
     Annotations.fromStack(stack).hasNoWarning('*', Match.stringLikeRegexp('probe'));
   });
 
-  test('without `probe` nothing gets access to a database, and the synthesis says what is not checked', () => {
-    const { stack } = createProbedStack(() => ({ probe: undefined as never }));
-    expect(JSON.stringify(readResources(stack))).not.toMatch(/_Probe_|SecurityGroupIngress/);
-    Annotations.fromStack(stack).hasInfo('*', Match.stringLikeRegexp('do not detect an emptied database'));
-  });
-
   test('subnets without a route to the APIs are refused, for the probe and for the step that invokes it', () => {
     const { stack } = createProbedStack((vpc) => ({ vpc }));
     for (const missing of ['rds, secretsmanager', 'lambda'])

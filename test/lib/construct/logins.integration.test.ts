@@ -3,9 +3,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, test } from '@jest/globals';
 import { App, Duration, Stack } from 'aws-cdk-lib';
-import { Annotations, Match, Template } from 'aws-cdk-lib/assertions';
+import { Template } from 'aws-cdk-lib/assertions';
 import { type IVpc, Vpc } from 'aws-cdk-lib/aws-ec2';
-import { DatabaseInstance, DatabaseInstanceEngine } from 'aws-cdk-lib/aws-rds';
+import { DatabaseInstance } from 'aws-cdk-lib/aws-rds';
 import { Ledgerhold } from '#lib/cdk.ts';
 import type { PositionsProps } from '#lib/props.ts';
 import { UNBUNDLED } from '#lib/steps/step-lambda.ts';
@@ -48,22 +48,4 @@ test('the construct schedules from `at`, and lets the probe log in as `iamUser`'
 
 test('`iamUser` needs the name of the database', () => {
   expect(() => define({ iamUser: 'probe' })).toThrow('have `iamUser`');
-});
-
-test('synthesis warns of a probe that will not know the name of its database', () => {
-  const stack = new Stack(new App({ outdir, context: { [UNBUNDLED]: true } }), 'Ledger');
-  const vpc = new Vpc(stack, 'Vpc') as IVpc;
-  const create = (id: string, more = {}) =>
-    new DatabaseInstance(stack, id, { engine: DatabaseInstanceEngine.POSTGRES, vpc, ...more });
-  const components = {
-    participant: create('Unnamed'),
-    mediator: create('InSecret', { databaseName: 'mediator' }),
-    app: { database: create('InProps'), positions: { databaseName: 'app' } },
-  };
-  new Ledgerhold(stack, 'Backup', {
-    network: 'acme',
-    nodes: [{ name: 'one', protocol: 'canton', components, probe: { vpc } }],
-  });
-  const warnings = Annotations.fromStack(stack).findWarning('*', Match.stringLikeRegexp('names no database'));
-  expect(warnings.map(({ id }) => id)).toEqual(['/Ledger/Unnamed']);
 });

@@ -1,3 +1,4 @@
+import { hasRequestedProbe } from '#config/aws/probes.ts';
 import { ProbeRefused, ProbeUnavailable } from '#core/aws/probe.ts';
 import { LedgerholdError, readOrElse } from '#core/errors.ts';
 import { GAP_BEGAN_AT, RESTORED_AT, STOPPED_AT_MS } from '#core/restore/notes/databases.ts';
@@ -88,9 +89,9 @@ export function listClientConditions(node: RecoveredNode): RunCondition[] {
   return [requireNoOtherClients(`clients-${node.name}`, node.name, listBlocking)];
 }
 
-/** Without its probe, the recovery would be blind once the node is down. */
+/** Without its probe, the recovery would be blind once the node is down. A default probe blocks no recovery. */
 export function listProbeConditions({ name, config, parts, prepared }: RecoveredNode): RunCondition[] {
-  if (config?.probe === undefined) return [];
+  if (config === undefined || !hasRequestedProbe(config)) return [];
   const read = async ({ ctx }: RunState): Promise<StepCheck> => {
     for (const { component } of parts.filter((each) => prepared?.databases.has(each.component) !== true)) {
       try {

@@ -1,3 +1,4 @@
+import { hasRequestedProbe } from '#config/aws/probes.ts';
 import { type DatabaseReader, ProbeRefused, ProbeUnavailable } from '#core/aws/probe.ts';
 import { LedgerholdError } from '#core/errors.ts';
 import type { RestorePlan } from '#core/restore/plan.ts';
@@ -63,7 +64,8 @@ export function openRdsDatabase(ctx: ReaderContext, part: RdsComponent, selector
     } catch (cause) {
       if (access === undefined || !(cause instanceof LedgerholdError)) throw cause;
       const { message, remedy } = cause;
-      const isProbed = part.config.probe !== undefined && typeof database !== 'string';
+      // A person may confirm what a probe cannot read, unless somebody has asked for that probe.
+      const isProbed = hasRequestedProbe(part.config) && typeof database !== 'string';
       if (isProbed && !(cause instanceof NoSuchDatabase)) access.probeFailure = cause;
       if (access.readable.has(key) && !(cause instanceof DatabaseNotReadable))
         throw new DatabaseSilent(`${part.id} could be read earlier, but not now: ${message}`, remedy, { cause });

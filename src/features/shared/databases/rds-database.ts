@@ -1,7 +1,8 @@
 import * as z from 'zod';
+import { findSearchedRole } from '#config/aws/probes.ts';
 import type { ComponentConfig, SetNode } from '#config/nodes.ts';
 import { readSecret } from '#config/secrets.ts';
-import { LedgerholdError } from '#core/errors.ts';
+import { LedgerholdError, tryRead } from '#core/errors.ts';
 import { ComponentName } from '#core/names.ts';
 import { tryParseJson } from '#core/parsing/json.ts';
 import type { RestorePlan } from '#core/restore/plan.ts';
@@ -15,6 +16,8 @@ import {
 import { DOWN_STATUSES } from '#core/snapshots/rds.ts';
 import { type PostgresSource, setUrlDatabase } from '#io/postgres/connection.ts';
 import { findDatabaseName, isJsonSecret } from '#io/postgres/database-name.ts';
+import { FIRST_DATABASE, searchServer } from '#protocols/readers/search-server.ts';
+import { getProtocol } from '#protocols/registry.ts';
 import type { LoadedConfig } from '../config.ts';
 import { resolvePostgresSource } from '../nodes.ts';
 
@@ -102,10 +105,31 @@ export async function resolveRdsSourceOrReason(
 ): Promise<PostgresSource | string> {
   const database = located ?? (await locateRdsDatabaseOrReason(ctx, part, {}));
   if (typeof database === 'string') return database;
-  const source = await resolveLoginOrReason(ctx, database.login);
-  return typeof source === 'string'
-    ? `${part.id}: ${source}`
-    : { ...source, url: withEndpoint(source.url, database.endpoint) };
+
+  const resolve = async (databaseName: string | undefined) => {
+    const source = await resolveLoginOrReason(ctx, { ...database.login, databaseName });
+    return typeof source === 'string' ? source : { ...source, url: withEndpoint(source.url, database.endpoint) };
+  };
+  const named = await resolve(database.login.databaseName);
+  const role = part.config.probe && findSearchedRole(part.config, part.component);
+  const source = named === UNNAMED && role !== undefined ? await searchOrReason(part, role, resolve) : named;
+  return typeof source === 'string' ? `${part.id}: ${source}` : source;
+}
+
+const UNNAMED = 'its secret names no database: give `positions` a `databaseName`';
+
+/** Finds the database as the node's probe does, for which a direct connection stands in. */
+async function searchOrReason(
+  { component, config }: RdsComponent,
+  role: string,
+  resolve: (databaseName: string) => Promise<PostgresSource | string>,
+): Promise<PostgresSource | string> {
+  const server = await resolve(FIRST_DATABASE);
+  if (typeof server === 'string') return server;
+
+  const protocol = getProtocol(config.protocol);
+  const found = await tryRead(() => searchServer(server, { component, role }, protocol, { environment: {} }));
+  return found.failure === undefined ? resolve(found.value) : found.failure.message;
 }
 
 /** Stands for the host in a secret that has none. */
@@ -150,7 +174,7 @@ export async function readMasterLogin(ctx: LoadedConfig, secret: string): Promis
 /** The construct adds a database's secret unasked, so one that is gone or incomplete gives a reason, and stops no restore. */
 export async function resolveLoginOrReason(
   ctx: LoadedConfig,
-  { databaseName, ...login }: NonNullable<ComponentConfig['positions']>,
+  { databaseName, findDatabase, ...login }: NonNullable<ComponentConfig['positions']>,
 ): Promise<PostgresSource | string> {
   let url: string;
   try {
@@ -159,14 +183,14 @@ export async function resolveLoginOrReason(
     if (error instanceof LedgerholdError && error.name === 'SecretUnavailable') return error.message;
     throw error;
   }
-  const name = findDatabaseName({ url, databaseName });
+  const name = findDatabaseName({ url, databaseName, findDatabase });
   if (isJsonSecret(url)) {
     const secret = RdsSecret.safeParse(tryParseJson(url)).data;
     if (secret === undefined) return 'the secret of `positions` is not the login of a database';
     const [user, password] = [secret.username, secret.password].map(encodeURIComponent);
     url = `postgres://${user}:${password}@${secret.host}:${secret.port}`;
   }
-  if (name === undefined) return 'its secret names no database: give `positions` a `databaseName`';
+  if (name === undefined) return UNNAMED;
   return resolvePostgresSource(ctx, { ...login, url: setUrlDatabase(url, name) });
 }
 
