@@ -1,7 +1,9 @@
 import { AspectPriority, Aspects, CfnResource } from 'aws-cdk-lib';
 import { type Alarm, CfnAlarm, TreatMissingData } from 'aws-cdk-lib/aws-cloudwatch';
+import { CfnSecurityGroupIngress } from 'aws-cdk-lib/aws-ec2';
 import { CfnSchedule } from 'aws-cdk-lib/aws-scheduler';
 import type { Construct } from 'constructs';
+import { isInCrowdedStack } from '../app/crowded.ts';
 
 /** With what they refer to, these are all resources but alarms and dashboards. Naming every resource would make templates too large. */
 const PREREQUISITE_TYPES = new Set([
@@ -40,6 +42,9 @@ function addDependencies(resources: readonly CfnResource[]): void {
   // Only the first and the last schedule get long lists.
   const last = others.at(-1) ?? first;
   first.node.addDependency(...resources.filter(({ cfnResourceType }) => PREREQUISITE_TYPES.has(cfnResourceType)));
+  // A large network has hundreds of rules, for whose names its template has no room.
+  if (!isInCrowdedStack(first))
+    first.node.addDependency(...resources.filter((each) => each instanceof CfnSecurityGroupIngress));
   for (const schedule of others) schedule.node.addDependency(first);
   last.node.addDependency(...others.slice(0, -1));
   for (const each of resources)

@@ -28,7 +28,7 @@ wide = lh.Ledgerhold(more, "Backup", network="wide", recovery_workflow=True, rol
     nodes=[
         lh.ChainProps(name="chain", protocol="ethereum", client="besu", monitor=address, validators={"a": "https://a.example.com"},
             deployment=lh.DeploymentProps(ecs=lh.EcsDeploymentProps(services=[service]))),
-        lh.NodeProps(name="managed", protocol="canton", components={"participant": lh.ComponentProps(database=managed)},
+        lh.NodeProps(name="managed", protocol="canton", components={"participant": lh.ComponentProps(database=managed)}, probe=False,
             deployment=lh.DeploymentProps(eks=lh.EksDeploymentProps(cluster=cluster, namespace="managed", deployments=["participant"]))),
         lh.NodeProps(name="dumped", protocol="canton", vpc=network, components={"participant": lh.ComponentProps(database=address)},
             deployment=lh.DeploymentProps(kubernetes={"namespace": "ledger", "deployments": ["participant"]})),
@@ -64,7 +64,7 @@ const wide = new Ledgerhold(more, 'Backup', { network: 'wide', recoveryWorkflow:
   nodes: [
     { name: 'chain', protocol: 'ethereum', client: 'besu', monitor: address, validators: { a: 'https://a.example.com' },
       deployment: { ecs: { services: [service] } } },
-    { name: 'managed', protocol: 'canton', components: { participant: { database: managed } },
+    { name: 'managed', protocol: 'canton', components: { participant: { database: managed } }, probe: false,
       deployment: { eks: { cluster, namespace: 'managed', deployments: ['participant'] } } },
     { name: 'dumped', protocol: 'canton', vpc: network, components: { participant: { database: address } },
       deployment: { kubernetes: { namespace: 'ledger', deployments: ['participant'] } } },

@@ -32,7 +32,7 @@ const backup = new Ledgerhold(stack, 'Backup', {
   notify: { emails: ['ops@example.com'] },
   members: [{ id: 'bank-a', account: '222222222222' }],
   nodes: [
-    { name: 'bank', protocol: 'canton', components: { participant } },
+    { name: 'bank', protocol: 'canton', components: { participant }, probe: false },
     { name: 'chain', protocol: 'ethereum', client: 'besu', monitor: rpc, validators: { a: rpc }, enabled: false },
   ],
 });

@@ -79,7 +79,7 @@ describe('a network with only the required props', () => {
 
   test('is told the quota first, and then a policy for only the nodes with snapshots, with what that deletes', () => {
     expect(errors['instance-snapshot-quota']).toMatch(
-      /--desired-value 155 .*`snapshotQuota: 155`.* each of the nodes bank, broker .*`retention: { keepLast: 6, daily: 7 }`.* deletes all .* except the newest 6, and the last of each of 7 days/,
+      /--desired-value 161 .*`snapshotQuota: 161`.* each of the nodes bank, broker .*`retention: { keepLast: 6, daily: 7 }`.* deletes all .* except the newest 6, and the last of each of 7 days/,
     );
   });
 

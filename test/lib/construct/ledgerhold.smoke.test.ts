@@ -96,7 +96,7 @@ describe('the database probe', () => {
       databaseName: 'ledger',
     });
     const node = { name: 'one', protocol: 'canton', components: { participant }, probe: {}, ...changes(vpc, stack) };
-    const backup = new Ledgerhold(stack, 'Backup', { network: 'acme', nodes: [node] });
+    const backup = new Ledgerhold(stack, 'Backup', { network: 'acme', nodes: [node], testRestoreEvery: false });
     backup.grantRestore(new Role(stack, 'OnCall', { assumedBy: new AccountRootPrincipal() }));
     return { stack, vpc };
   }
@@ -140,7 +140,7 @@ describe('the database probe', () => {
     ['no credentials', (vpc, stack) => ({ ...createNode(stack), probe: { vpc } }), /probe needs credentials/],
     ['no VPC', (_, stack) => createNode(stack), /the probe of one has no `ec2.IVpc`/],
     ['a misspelled prop', () => ({ probe: { subnets: [] } as never }), /probe.subnets` is not a prop/],
-    ['the wrong type', () => ({ probe: true as never }), /probe` has the wrong type/],
+    ['the wrong type', () => ({ probe: 'yes' as never }), /probe` has the wrong type/],
   ])('a probe with %s is refused', (_, changes, message) => {
     expect(() => createProbedStack(changes)).toThrow(message);
   });

@@ -86,7 +86,8 @@ describe('with `vpc` and `testRestoreVpc`', () => {
   });
 
   test('the functions do not get the access that nodes give to `connections`', () => {
-    expect(backup.connections.securityGroups).toEqual([]);
+    const groups = backup.connections.securityGroups.map(({ node }) => node.path);
+    expect(groups).toEqual([expect.stringContaining('/Networks/Group-')]);
   });
 });
 
@@ -192,7 +193,7 @@ const testRestoreEvery = Duration.days(30);
 test.each<[string, (vpc: IVpc) => Partial<LedgerholdProps>]>([
   ['functions would run in public subnets', (vpc) => ({ vpc, vpcSubnets: PUBLIC })],
   ['`vpc` is not an `ec2.IVpc`', () => ({ vpcSubnets: ISOLATED })],
-  ['`testRestoreVpc` has no schedule', (vpc) => ({ testRestoreVpc: vpc })],
+  ['`testRestoreVpc` has no schedule', (vpc) => ({ testRestoreEvery: false, testRestoreVpc: vpc })],
   ['keys into public subnets', (vpc) => ({ testRestoreEvery, testRestoreVpc: vpc, testRestoreSubnets: PUBLIC })],
 ])('props are refused if: %s', (message, getProps) => {
   expect(() => createBackup(getProps)).toThrow(message);

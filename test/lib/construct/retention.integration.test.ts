@@ -23,6 +23,7 @@ test('every policy of the construct reaches its Lambda, and one beyond the quota
   const participant = DatabaseCluster.fromDatabaseClusterAttributes(stack, 'Db', { clusterIdentifier: 'db' });
   const { secondVaultStack = stack } = new Ledgerhold(stack, 'Backup', {
     network: 'acme',
+    testRestoreEvery: false,
     retention: { within: Duration.days(2) },
     secondVault: {
       bucket: 'acme-second',
@@ -67,6 +68,7 @@ test('an archive in subnets without a NAT gateway is refused, with the endpoints
   const archive = { every: Duration.days(3) };
   new Ledgerhold(stack, 'Backup', {
     network: 'acme',
+    testRestoreEvery: false,
     nodes: [{ name: 'one', protocol: 'canton', components, archive }],
   });
   Annotations.fromStack(stack).hasError(
@@ -82,6 +84,7 @@ test('`snapshotQuota` ends the refusal and reaches the watchdog, and nodes on on
   const participant = new DatabaseInstance(stack, 'Db', { engine: DatabaseInstanceEngine.POSTGRES, vpc });
   new Ledgerhold(stack, 'Backup', {
     network: 'acme',
+    testRestoreEvery: false,
     retention: { keepLast: 60 },
     snapshotQuota: 150,
     nodes: ['one', 'two'].map((name) => ({ name, protocol: 'canton', components: { participant } })),

@@ -38,7 +38,7 @@ function define(props: Partial<LedgerholdProps>, chain: Partial<ChainProps> = {}
 test.each([{}, { testRestoreEvery: every }])('a released app gets no task, and a warning: %j', (props) => {
   const { warnings, list } = define({ ...props, secondVault: second });
   expect(list('')).toEqual([]);
-  expect(warnings).toMatch(/no test on AWS restores dumped, chain.*`testRestoreInFargate`.*`clientImage`/);
+  expect(warnings).toMatch(/no test on AWS restores dumped, chain.*`testRestoreInFargate: {}`.*`clientImage`/);
   expect(warnings).toMatch(/second vault’s copies of dumped, chain.*`secondVault.testRestore`/);
 });
 
@@ -110,7 +110,9 @@ test('a chain’s task may write and remove its own state, and remove nothing el
 
 test('the second account’s task may restore its copies of snapshots, only into its own network', async () => {
   const nodes = [{ name: 'in-rds', protocol: 'canton', settings: { components: { participant: { rds: 'one' } } } }];
-  const resources = define({ nodes, secondVault: { ...second, testRestore: { every } } }).list('');
+  const resources = define({ nodes, testRestoreEvery: false, secondVault: { ...second, testRestore: { every } } }).list(
+    '',
+  );
   const getName = (id: string) => resources.find(({ path }) => path.includes(id))?.name ?? '';
   const used = ['snapshot:second-acme-0a', 'db:ledgerhold-drill-a', `subgrp:${getName('SubnetGroup')}`, 'subgrp:live'];
   const needs = used.map((each) => ({
@@ -126,11 +128,13 @@ test('the second account’s network has the three zones that a Multi-AZ cluster
   const nodes = [
     { name: 'in-rds', protocol: 'canton', settings: { components: { participant: { rdsCluster: 'one' } } } },
   ];
-  expect(define({ nodes, secondVault: { ...second, testRestore: { every } } }).list('::Subnet')).toHaveLength(3);
+  expect(
+    define({ nodes, testRestoreEvery: false, secondVault: { ...second, testRestore: { every } } }).list('::Subnet'),
+  ).toHaveLength(3);
 });
 
 test.each<[string, Partial<LedgerholdProps>, Partial<ChainProps>]>([
-  ['has no schedule', { testRestoreInFargate: {} }, {}],
+  ['has no schedule', { testRestoreEvery: false, testRestoreInFargate: {} }, {}],
   ['of 16384 to 61440 MiB', { ...ON, testRestoreInFargate: { cpu: 8192 } }, {}],
   ['testRestoreInFargate.disk', { ...ON, testRestoreInFargate: { disk: 500 } }, {}],
   ['with its tag', ON, { genesis, clientImage: 'besu' }],

@@ -97,17 +97,19 @@ test.each([
 
 test.each([
   // The changelog states the seven more for messages.
-  { resources: 130, settings: { aws: { objectLock: { renew: false } } } },
+  { resources: 130, testRestoreEvery: false, settings: { aws: { objectLock: { renew: false } } } },
   // The changelog also states those for the renewal of locks.
-  { resources: 138, settings: {} },
-])('a stack with one node has room for all but $resources resources, with $settings', ({ resources, settings }) => {
+  { resources: 138, testRestoreEvery: false, settings: {} },
+  // And those for the default restore test.
+  { resources: 181, settings: {} },
+])('a stack with one node has room for all but $resources resources, with $settings', ({ resources, ...props }) => {
   const app = new App({ outdir, context: { [UNBUNDLED]: true } });
   const stack = new Stack(app, 'Mine');
   const participant = DatabaseCluster.fromDatabaseClusterAttributes(stack, 'Db', { clusterIdentifier: 'db' });
   new Ledgerhold(stack, 'Backup', {
     network: 'acme',
     nodes: [{ name: 'bank', protocol: 'canton', components: { participant } }],
-    settings,
+    ...props,
   });
   for (let n = resources; n < 500; n++) new CfnResource(stack, `Own${n}`, { type: 'Custom::Own' });
 
