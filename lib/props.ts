@@ -2,6 +2,7 @@ import type { Duration, Stack } from 'aws-cdk-lib';
 import type { IConnectable, ISecurityGroup, ISubnet, IVpc, SubnetSelection } from 'aws-cdk-lib/aws-ec2';
 import type { IBaseService } from 'aws-cdk-lib/aws-ecs';
 import type { ICluster, IClusterRef } from 'aws-cdk-lib/aws-eks';
+import type { IRole } from 'aws-cdk-lib/aws-iam';
 import type { IKey } from 'aws-cdk-lib/aws-kms';
 import type { IDatabaseCluster, IDatabaseInstance } from 'aws-cdk-lib/aws-rds';
 import type { IBucket } from 'aws-cdk-lib/aws-s3';
@@ -587,7 +588,7 @@ export interface CommonNodeProps {
 
 /** A node whose state is in databases or keys. */
 export interface NodeProps extends CommonNodeProps {
-  /** The ledger, such as `splice`, `splice-sv`, `canton` or `multichain`. */
+  /** The ledger, such as `splice`, `splice-sv`, `canton`, `multichain` or `lightning`. */
   readonly protocol: string;
   /**
    * Its databases by role, such as `participant`, `validator-app`, `sequencer` or `mediator`.
@@ -635,6 +636,52 @@ export interface NodeProps extends CommonNodeProps {
    * @default 1, or up to 8 if one connection has limited the previous dump
    */
   readonly dumpJobs?: number;
+  /**
+   * The IAM role of the machine that backs it up with `ledgerhold --stack NAME serve`. It gets read access, and may add
+   * this node's backups, but not decrypt or delete any.
+   * @default - the stack backs it up; Lightning needs a machine
+   */
+  readonly machine?: IRole;
+  /**
+   * Lightning and MultiChain: the node's data folder on its `machine`, as an absolute path.
+   * @default - none; Lightning needs it
+   */
+  readonly folder?: string;
+  /**
+   * What may be lost with the node: `channels` for Lightning, `chain` and `off-chain-items` for MultiChain.
+   * @default - nothing, so the node is restorable only if another machine has those
+   */
+  readonly acceptLoss?: readonly string[];
+  /**
+   * MultiChain: the name of the blockchain, as `multichain-cli` takes it.
+   * @default - none; MultiChain needs it
+   */
+  readonly blockchain?: string;
+  /**
+   * MultiChain: the address of the node's JSON-RPC.
+   * @default - none; MultiChain needs it
+   */
+  readonly rpc?: string;
+  /**
+   * MultiChain: `rpcuser` in `multichain.conf`.
+   * @default - multichainrpc
+   */
+  readonly rpcUser?: string;
+  /**
+   * MultiChain: `rpcpassword` in `multichain.conf`, as plain text.
+   * @default - none; MultiChain needs it
+   */
+  readonly rpcPassword?: ISecret;
+  /**
+   * MultiChain: where the node temporarily writes its wallet files on its `machine`, such as `/dev/shm`.
+   * @default - the wallet's files are not backed up
+   */
+  readonly walletFolder?: string;
+  /**
+   * MultiChain: the passphrase of an encrypted wallet, as plain text.
+   * @default - the wallet must be unlocked
+   */
+  readonly walletPassphrase?: ISecret;
 }
 
 /** Where a node's database probe runs. The databases and `connectsTo` are opened to it. */

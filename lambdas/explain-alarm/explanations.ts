@@ -126,6 +126,18 @@ export const IN_FIRST_ACCOUNT: Explanations = {
     lookBackHours: 0.5,
     returnsWithinHours: 26,
   },
+  MACHINE_SILENT: {
+    effect: 'The machine that backs up this node has not reported for 15 minutes.',
+    otherwise: 'It is down, `ledgerhold serve` does not run there, or it cannot reach AWS. Its log has any error.',
+    remedy: 'Start the machine and `serve`. If it is lost, recover the node on another one.',
+    lookBackHours: 0,
+  },
+  REPLICA_FAILING: {
+    effect: 'The node’s machine reports that its replica does not answer, or lacks the newest changes.',
+    otherwise: 'The log of `serve` on that machine has the details.',
+    remedy: 'Run `ledgerhold lightning status` there, and start the replica within minutes.',
+    lookBackHours: 0,
+  },
   WATCHDOG_SILENT: {
     effect: 'The watchdog has not checked the backups for 15 minutes, so do not trust the other alarms.',
     otherwise: 'It has logged no error, so its schedule is disabled, or its function is throttled or out of time.',

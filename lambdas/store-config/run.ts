@@ -1,7 +1,7 @@
 import { toInstant } from '#core/names.ts';
 import type { InputOf, OutputOf } from '#core/step.ts';
-import { readVaultFormat } from '#vault/logs/format.ts';
-import type { SigningPorts } from '#vault/logs/trust.ts';
+import { initOrAssertVaultNetwork, readVaultFormat } from '#vault/logs/format.ts';
+import { type SigningPorts, storeSignerPublicKey } from '#vault/logs/trust.ts';
 import { storeConfig } from '#vault/records/configs.ts';
 import type { storeDeployedConfig } from './contract.ts';
 
@@ -9,7 +9,13 @@ export async function run(
   { config, omitted }: InputOf<typeof storeDeployedConfig>,
   { vault, clock, signer }: SigningPorts,
 ): Promise<OutputOf<typeof storeDeployedConfig>> {
-  // An empty vault stays empty, so that it can still be filled from a second vault.
+  // A machine may write only its own node's files, so it cannot begin a vault.
+  if (config.nodes.some((node) => 'machine' in node)) {
+    await initOrAssertVaultNetwork(vault, config.network);
+    await storeSignerPublicKey(vault, signer);
+  }
+
+  // Any other empty vault stays empty, so that it can still be filled from a second vault.
   if ((await readVaultFormat(vault)) === undefined) return { outcome: 'no-backup' };
 
   const isNew = await storeConfig(vault, signer, {

@@ -12,6 +12,7 @@ import type { IFunction, Function as LambdaFunction } from 'aws-cdk-lib/aws-lamb
 import type { IQueue } from 'aws-cdk-lib/aws-sqs';
 import type { IStateMachine, StateMachine } from 'aws-cdk-lib/aws-stepfunctions';
 import { Construct } from 'constructs';
+import type { WatchedMachine } from '#config/aws/watched-machines.ts';
 import {
   ALARMS,
   type AlarmMetric,
@@ -22,6 +23,7 @@ import {
   getRunbookPath,
   RPO_FACTOR,
 } from '#core/alarms/alarms.ts';
+import { getMachineNamespace } from '#core/alarms/gauges.ts';
 import { getAlarmName } from '#core/aws/deployed-names.ts';
 import type { WatchedNode } from '#core/checks/watched-node.ts';
 import type { NetworkName, NodeName } from '#core/names.ts';
@@ -33,6 +35,8 @@ export interface AlarmsProps {
   readonly network: NetworkName;
   readonly topics: AlarmTopics;
   readonly nodes: readonly WatchedNode[];
+  /** Those of `nodes` that machines back up. Default: none. */
+  readonly machines?: readonly WatchedMachine[] | undefined;
   /** The schedule that calls the watchdog for `nodes`. */
   readonly watchdogSchedule?: Construct;
   /** The backup workflow, and the step that writes the reason of a failed run. */
@@ -79,6 +83,8 @@ interface AlarmSubject {
   readonly isSilent?: boolean;
   /** Default: the rule's. */
   readonly gauge?: 'WatchdogRuns';
+  /** Default: the rule's. */
+  readonly namespace?: string;
 }
 
 /** Creates every alarm of `ALARMS` that applies to the given nodes, workflows and network. `scope` has their schedules. */
@@ -163,6 +169,10 @@ function listAlarmSubjects(name: AwsAlarm, props: AlarmsProps): AlarmSubject[] {
     }));
   }
   const toSubject = ({ node }: WatchedNode): AlarmSubject => ({ about: [node], dimensions: { network, node } });
+  if (each === 'machine' || each === 'replica')
+    return (props.machines ?? [])
+      .filter(({ hasReplica }) => each === 'machine' || hasReplica)
+      .map(({ watched }) => ({ ...toSubject(watched), namespace: getMachineNamespace(network, watched.node) }));
   if (each === 'chain') return nodes.filter(({ chain }) => chain !== undefined).map(toSubject);
   if (each === 'replicated node') return nodes.filter(({ replication }) => replication !== undefined).map(toSubject);
   const watched = nodes.filter(({ chain, credentials, identities, hasKeysInDump }) => {
@@ -213,10 +223,10 @@ function findMetricDimensionValue(
 /** One alarm for each metric, because an expression over several fails if one has no value. */
 function buildMetrics(
   { metric, periodSeconds }: AwsRule,
-  { dimensions, gauge }: AlarmSubject,
+  { dimensions, gauge, namespace }: AlarmSubject,
 ): { metric: IMetric; suffix: string[] }[] {
   const common = {
-    namespace: metric.namespace,
+    namespace: namespace ?? metric.namespace,
     dimensionsMap: { ...dimensions },
     period: Duration.seconds(periodSeconds),
   };

@@ -53,7 +53,7 @@ function toNodeKeys(node: AnyNodeProps, components: Components, probe: SetNode['
     ...toConfigKeys(node, NODE_PROPS),
     enabled,
     components: node.components && components.toConfig(node, probe),
-    fargate: hasDumps(node) ? {} : undefined,
+    fargate: hasDumps(node) && node.machine === undefined ? {} : undefined,
   };
 }
 

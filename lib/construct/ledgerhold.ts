@@ -10,6 +10,7 @@ import { Construct } from 'constructs';
 import { getCaptureSources } from '#config/aws/capture-sources.ts';
 import { groupNodesIntoStacks } from '#config/aws/node-groups.ts';
 import type { Config } from '#config/schema.ts';
+import { isMachineNode } from '#config/sections/machines.ts';
 import { findArchive, findArchiveSource } from '#config/sets/archives.ts';
 import { getBackupNodes } from '#config/sets/backup-nodes.ts';
 import { type GaugeName, NAMESPACE } from '#core/alarms/gauges.ts';
@@ -23,6 +24,7 @@ import { addNetworkTags } from '../network/network-tags.ts';
 import { buildEcsPermissions, listServiceConstructs } from '../operator/ecs-deployment.ts';
 import { hasEksNode } from '../operator/eks-deployment.ts';
 import { type GrantContext, grantOperator } from '../operator/grants.ts';
+import { allowClosingBackups, grantMachine } from '../operator/machines.ts';
 import { listGrantedDatabases } from '../operator/restore-grants.ts';
 import { listRestoreLogins } from '../operator/restore-logins.ts';
 import { admitRestorer } from '../operator/second-vault.ts';
@@ -44,6 +46,7 @@ import { assertUsableEarlierKeys, importRetainedKeys } from './earlier-stack.ts'
 import { assertUsableGenesisFiles, omitGenesisPaths } from './genesis.ts';
 import { listIdlePropRemarks } from './idle-props.ts';
 import { assertKnownProps } from './known-props.ts';
+import { listMachineGrants } from './machines.ts';
 import { NodeNetworks } from './node-networks.ts';
 import {
   allowDecryptingSecret,
@@ -131,6 +134,7 @@ export class Ledgerhold extends Construct implements IConnectable {
     const vpcs = { functions: placeFunctions(this, props), tests: placeRestoreTests(this, props) };
     const { document, secrets, logins, databases } = toConfigDocument(this, props, placeNode, vpcs);
     const { bucket, encryptionKey, signingKey, alarmTopic, pagerTopic } = props;
+    const machines = listMachineGrants(props);
     const services = props.nodes.flatMap(listServiceConstructs);
     const given = [bucket, encryptionKey, signingKey, alarmTopic, pagerTopic, ...secrets, ...databases, ...services];
     assertUsableResources(props, databases);
@@ -151,10 +155,11 @@ export class Ledgerhold extends Construct implements IConnectable {
       ecs: buildEcsPermissions(this, parsed.restoreTokens(parsed.config.nodes)),
       hasEks: hasEksNode(parsed.config.nodes),
       hasWorkflow: parsed.config.aws?.recoveryWorkflow === true,
-      logins,
+      logins: logins.union(new Set(machines.flatMap((each) => each.secrets))),
       databases: listGrantedDatabases(parsed.restoreTokens(getCaptureSources(parsed.config)), databases),
       used: [
         ...given,
+        ...machines.map(({ role }) => role),
         props.vpc,
         props.testRestoreVpc,
         ...props.nodes.flatMap((node) => [
@@ -200,9 +205,10 @@ export class Ledgerhold extends Construct implements IConnectable {
     this.messageTopic = watch.messageTopic as ITopic;
     this.connections = networks.connections;
     const parts = scopes.flatMap(({ node }) => node.children).filter((each) => !foreign.has(each));
-    const ofNodes = listRestoreLogins(parsed.config.nodes, parsed.restoreTokens, logins, secrets);
+    const ofNodes = listRestoreLogins(parsed.config.nodes, parsed.restoreTokens, grants.logins, secrets);
     const watchdogArn = watch.watchdog.lambda.functionArn;
     this.#grants = { ...grants, ...ofNodes, parts, secondVault: second, watchdogArn };
+    for (const machine of machines) grantMachine(storage, machine, this.#grants);
     for (const part of parts) addNetworkTags(part, network);
     const created = parts.flatMap(({ node }) => node.findAll());
     this.alarms = created.filter((each) => each instanceof Alarm);
@@ -248,6 +254,7 @@ export class Ledgerhold extends Construct implements IConnectable {
    */
   grantRestore(grantee: IGrantable): Grant {
     const grant = grantOperator(grantee, this.#storage, 'restore', this.#grants);
+    if (this.#config.nodes.some(isMachineNode)) allowClosingBackups(grantee, this.#storage);
     const { secondVault } = this.#grants;
     if (secondVault) admitRestorer(grantee, this.#storage, this.secondVaultStack as SecondVaultStack, secondVault);
     return grant;
@@ -296,7 +303,7 @@ function readNodeStacks(own: Stack, nodes: LedgerholdProps['nodes']): ReadonlyMa
   for (const [name, stack] of stacks)
     if (!Stack.isStack(stack))
       throw new PropsInvalid(`the \`stack\` of ${name} is not a Stack`, 'Give the construct, not its name.');
-  const first = nodes.find((node) => !isChain(node))?.name ?? '';
+  const first = nodes.find((node) => !isChain(node) && node.machine === undefined)?.name ?? '';
   if (stacks.has(first))
     throw new PropsInvalid(`${first} is the first node, so it shares a stack with the vault`, 'Leave out its `stack`.');
   return stacks;

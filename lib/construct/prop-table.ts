@@ -1,5 +1,6 @@
 /** What becomes of each prop of the construct. The compiler asks for a row for every prop of these interfaces. */
 
+import type { IRole } from 'aws-cdk-lib/aws-iam';
 import type { ISecret } from 'aws-cdk-lib/aws-secretsmanager';
 import { parseEncryption } from '#core/storage/server-side-encryption.ts';
 import { toDeploymentConfig } from '../operator/ecs-deployment.ts';
@@ -123,6 +124,15 @@ export const NODE_PROPS: PropTable<NodeProps> = {
   retention: RETENTION,
   archive: { key: 'archive', isObject: true, fields: ARCHIVE },
   identities: { key: 'identities', convert: toIdentities },
+  machine: { key: 'machine.role', convert: toRoleName },
+  folder: { key: 'folder' },
+  acceptLoss: { key: 'acceptLoss' },
+  blockchain: { key: 'blockchain' },
+  rpc: { key: 'rpc' },
+  rpcUser: { key: 'auth.user' },
+  rpcPassword: { key: 'auth.password' },
+  walletFolder: { key: 'walletFolder' },
+  walletPassphrase: { key: 'walletPassphrase' },
   // `Components` converts them, and collects their databases.
   components: { key: null, isObject: true },
   // `NodeNetworks` places it.
@@ -148,6 +158,17 @@ function toRetention({ historyForever, ...rules }: RetentionProps): Settings {
   if (rules.history !== undefined)
     throw new PropsInvalid('a `retention` has both `history` and `historyForever`', 'Give only one of them.');
   return { ...rules, history: 'forever' };
+}
+
+function toRoleName(role: IRole, { name, stack }: NodeProps): string {
+  if (typeof role.roleName !== 'string')
+    throw new PropsInvalid(
+      `the \`machine\` of ${name} is not an \`iam.IRole\``,
+      'Import a name with `Role.fromRoleName`.',
+    );
+  if (stack !== undefined)
+    throw new PropsInvalid(`${name} has a \`machine\`, so its alarms stay with the vault`, 'Leave out its `stack`.');
+  return role.roleName;
 }
 
 function toSecretArns(secrets: readonly ISecret[], { name }: ChainProps): string[] {

@@ -56,12 +56,16 @@ export class PublishedConfig extends Construct {
     const output = isCrowded && isLarge ? formatWithAliases(stack, forStack) : stack.toJsonString(forStack);
     addStackOutput(this, CONFIG_OUTPUT, output);
 
+    const first = hasMachine(props.document) ? ['format.json'] : [];
     const { lambda } = new StepLambda(this, 'Store', {
       step: storeDeployedConfig,
       timeout: Duration.minutes(1),
       environment: getSigningEnvironment(storage),
       grant: (role) => {
-        storage.grant(role, { read: ['format.json', 'keys/*', 'configs/*'], writeOnce: ['keys/*', 'configs/*'] });
+        storage.grant(role, {
+          read: ['format.json', 'keys/*', 'configs/*'],
+          writeOnce: [...first, 'keys/*', 'configs/*'],
+        });
         storage.grantSigning(role, 'It signs the config, so that a new machine can trust it.');
       },
     });
@@ -74,6 +78,8 @@ export class PublishedConfig extends Construct {
     new Alarms(this, 'Alarms', { network: storage.network, topics: watch.topics, nodes: [], storeConfig: lambda });
   }
 }
+
+const hasMachine = ({ nodes }: Settings): boolean => Array.isArray(nodes) && nodes.some((node) => 'machine' in node);
 
 const JSON_STRING = /"(?:[^"\\]|\\.)*"/g;
 
@@ -92,9 +98,11 @@ function formatWithAliases(stack: Stack, document: object): string {
 
 function addDeployedValues(storage: Storage, { document, earlierKeys, recipients }: PublishedConfigProps): object {
   const { account, region } = Stack.of(storage);
+  // A role that restores must be able to open what a machine has encrypted.
+  const ofMachines = recipients !== undefined && hasMachine(document) && { encryptionKey: storage.envelopeKey.keyArn };
   return {
     ...document,
-    aws: { ...(document['aws'] as object | undefined), account, region },
+    aws: { ...(document['aws'] as object | undefined), account, region, ...ofMachines },
     vault: { s3: { bucket: storage.bucket.bucketName, prefix: storage.network, region } },
     signing: { kms: storage.signingKey.keyArn, ...(earlierKeys && { earlier: earlierKeys }) },
     encryption: recipients === undefined ? { kms: storage.envelopeKey.keyArn } : { recipients },

@@ -2,6 +2,7 @@ import { CfnOutput } from 'aws-cdk-lib';
 import { Construct } from 'constructs';
 import type { FargateNode } from '#config/aws/capture-sources.ts';
 import type { ProbeDeployment } from '#config/aws/probes.ts';
+import type { WatchedMachine } from '#config/aws/watched-machines.ts';
 import { hasRdsSnapshotSources, toEnabledWatchedNodes } from '#config/aws/watched-nodes.ts';
 import type { VpcPlacement } from '#config/nodes.ts';
 import type { Retained } from '#config/schema.ts';
@@ -47,6 +48,8 @@ export interface LedgerBackupProps extends VaultRetentionProps {
   readonly captures: CaptureSources;
   /** Nodes with scheduled runs, each with its period in seconds. Default: none, and runs are started by hand. */
   readonly nodes?: readonly BackupNode[];
+  /** The network's nodes that machines back up. Default: none. */
+  readonly machines?: readonly WatchedMachine[] | undefined;
   /** The private network of these nodes. Default: none, and captures call only public addresses. */
   readonly vpc?: VpcPlacement | undefined;
   /** In a network of only chains, the output `BackupArn` is this chain's state machine. */
@@ -153,7 +156,8 @@ export class LedgerBackup extends Construct {
     const runner = Object.keys(captures).length + nodes.length > 0 ? this.#getRunner() : undefined;
     if (runner === undefined && props.firstChain !== undefined)
       this.#setBackupOutput(getStackMachineArn(this, getChainMachineName(network, props.firstChain)));
-    const watched = toEnabledWatchedNodes(nodes, captures, timeZone);
+    const scheduled = toEnabledWatchedNodes(nodes, captures, timeZone);
+    const watched = [...scheduled, ...(props.machines ?? []).map((each) => each.watched)];
     const snapshots = props.snapshots ?? hasRdsSnapshotSources(captures);
     const first = props.watch === undefined;
     this.watch =
@@ -189,6 +193,7 @@ export class LedgerBackup extends Construct {
       topics: this.watch.topics,
       watchdogSchedule,
       nodes: watched,
+      machines: props.machines,
       ...(runner && {
         deadLetters: runner.schedules.deadLetters,
         workflow: { stateMachine: runner.workflow.stateMachine, failRun: runner.steps.failRun.lambda },
@@ -201,7 +206,7 @@ export class LedgerBackup extends Construct {
       }),
       ...(first ? { ofNetwork: { snapshots } } : { part: getGroupNamePart(group) }),
     });
-    if (runner !== undefined && watched.length > 0) {
+    if (runner !== undefined && scheduled.length > 0) {
       const starts = { stateMachine: runner.workflow.stateMachine, scheduleRole: runner.schedules.role };
       new StartMissingBackups(this, { ...starts, storage: this.storage, nodes, captures, probes, timeZone });
     }

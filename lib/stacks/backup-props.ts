@@ -6,10 +6,12 @@ import { decideRefusals } from '#config/aws/recovery-mark.ts';
 import { listSharedServers } from '#config/aws/shared-servers.ts';
 import { getDeclaredQuotas, getSnapshotRetention, listRdsNodes } from '#config/aws/snapshots.ts';
 import { getFunctionNeeds } from '#config/aws/vpc-needs.ts';
+import { listWatchedMachines } from '#config/aws/watched-machines.ts';
 import { hasRdsSnapshotSources } from '#config/aws/watched-nodes.ts';
 import { isChainNode } from '#config/order.ts';
 import { isPlaceholder } from '#config/placeholders.ts';
 import type { Config } from '#config/schema.ts';
+import { isMachineNode } from '#config/sections/machines.ts';
 import { explainAwsUnsupported, NotOnAws } from '#config/sections/not-on-aws.ts';
 import { getErrorMessage } from '#core/errors.ts';
 import { countNextSnapshots } from '#core/retention/snapshot-budget.ts';
@@ -67,6 +69,7 @@ export function buildBackupProps(config: Config): readonly [GroupProps, ...Group
   const functionSettings = selectFunctionSettings(config);
   const networkProps = {
     firstChain: config.nodes.find(isChainNode)?.name,
+    ...(config.nodes.some(isMachineNode) && { machines: listWatchedMachines(config) }),
     snapshots,
     snapshotQuotas: getDeclaredQuotas(config),
     secondVault,

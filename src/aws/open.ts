@@ -52,6 +52,13 @@ export const openKmsEncryption = (keyArnOrAlias: string): Encryption =>
     keyArnOrAlias,
   );
 
+/** Like the stack's own backups, these open with the key and with each recipient. */
+export async function openDeployedEncryption(keyArn: string, recipients: readonly string[]): Promise<Encryption> {
+  const { createDeployedEncryption } = await import('./kms/kms-age.ts');
+  const client = withRenewedCredentials(createAwsClient(KMSClient, buildClientOptionsFor(keyArn)));
+  return createDeployedEncryption(client, keyArn, recipients);
+}
+
 /** Inspects KMS keys in any Region. Requests have timeouts, in milliseconds, because `serve` waits for them. */
 export const openKeyInspector = (): ((key: string) => Promise<KmsKeyStatus>) =>
   createKeyInspector({

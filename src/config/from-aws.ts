@@ -9,7 +9,7 @@ import type { Config } from './schema.ts';
  * nodes are backed up by the machine that runs `backup` and `serve`.
  */
 export function runsOnAws({ aws }: Config, node: AnyNode): boolean {
-  if (aws === undefined || isChainNode(node)) return false;
+  if (aws === undefined || isChainNode(node) || node.machine !== undefined) return false;
   const isDumped = Object.values(node.components).some(({ postgres }) => postgres !== undefined);
   if (isDumped && node.archiveOf === undefined) return false;
   return listNonDatabaseComponents(node).every(({ onAws }) => !('elsewhere' in onAws));

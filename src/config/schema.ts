@@ -25,6 +25,7 @@ import { isChainNode } from './order.ts';
 import { findEncryptionProblems, inheritEncryption } from './sections/bucket-encryption.ts';
 import { COLD_STORAGE_NEEDS_STACK, ColdStorage } from './sections/cold-storage.ts';
 import { ConsoleConfig } from './sections/console.ts';
+import { explainUnusableMachine, isMachineNode } from './sections/machines.ts';
 import { explainAwsUnsupported } from './sections/not-on-aws.ts';
 import { Smtp } from './sections/smtp.ts';
 
@@ -233,6 +234,11 @@ const Aws = z.strictObject({
     .describe(
       'Restores the newest backup of each node with databases in RDS, in a network without a way out, such as every 30 days',
     ),
+  encryptionKey: z
+    .string()
+    .min(1)
+    .optional()
+    .describe('A KMS key to which a machine encrypts besides `encryption.recipients`. The stack sets it'),
   recoveryWorkflow: z
     .boolean()
     .optional()
@@ -366,9 +372,11 @@ export const Config = Parts.superRefine(({ network, aws, vault, secondVault, nod
   for (const [index, node] of nodes.entries()) {
     const why = explainAwsUnsupported(node);
     if (aws !== undefined && why !== undefined) {
-      const message = `${why}. Change this, or give the node a config without \`aws\`, and run \`ledgerhold serve\` with that`;
+      const message = `${why}. Name the IAM role of that machine in \`machine\`, or give the node a config without \`aws\`, and run \`ledgerhold serve\` with that`;
       addIssue({ code: 'custom', path: ['nodes', index, 'protocol'], message });
     }
+    const unusable = isMachineNode(node) ? explainUnusableMachine(node, aws !== undefined) : undefined;
+    if (unusable !== undefined) addIssue({ code: 'custom', path: ['nodes', index, 'machine'], message: unusable });
     if (encryption === 'none' && isChainNode(node) && listOwnFiles(node).length > 0) {
       const message = 'a node’s key and files are only stored encrypted: set `encryption: { recipients: [age1…] }`';
       addIssue({ code: 'custom', path: ['nodes', index, 'restore'], message });

@@ -59,8 +59,11 @@ function getNodeCaptureSources(config: Config, node: SetNode): CaptureSources[st
     name,
     archived === undefined ? toDatabaseSource(name, component, node) : toArchiveSource(name, archived, node),
   ]);
-  const fetched = listNonDatabaseComponents(node);
-  return Object.fromEntries([...fetched.map(({ component, onAws }) => [component, onAws]), ...databases]);
+  const fetched = listNonDatabaseComponents(node).map(({ component, onAws, source: { kind, at } }) => [
+    component,
+    node.machine === undefined ? onAws : { elsewhere: { kind, at } },
+  ]);
+  return Object.fromEntries([...fetched, ...databases]);
 }
 
 function toDatabaseSource(

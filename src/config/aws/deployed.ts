@@ -9,9 +9,11 @@ import { toLockPolicy } from '#core/storage/object-lock.ts';
 import { isSecondVaultCopiedOnAws, usesIntermediateCopies } from '../from-aws.ts';
 import { isChainNode } from '../order.ts';
 import type { Config } from '../schema.ts';
+import { isMachineNode } from '../sections/machines.ts';
 import { planDrillTasks } from './drill-tasks.ts';
 import { getDrilledNodes, listOldestTested } from './drilled-nodes.ts';
 import { groupNodesIntoStacks, type NodeGroup } from './node-groups.ts';
+import { listWatchedMachines } from './watched-machines.ts';
 import { hasKeysInDump } from './watched-nodes.ts';
 
 /** What the alarms of one stack monitor. */
@@ -22,6 +24,7 @@ interface MonitoredStack {
     readonly checksIdentities: boolean;
     readonly secrets: boolean;
     readonly replicated?: boolean;
+    readonly machine?: { readonly hasReplica: boolean };
   }[];
   readonly chain?: true;
   /** Number of nodes that this stack runs drills for. */
@@ -44,7 +47,7 @@ export function countDeployedResources(config: Config): Deployed {
   const hasSecond = isSecondVaultCopiedOnAws(config);
   const stacks: readonly MonitoredStack[] = [
     ...groups.map((group, index) => ({
-      nodes: summarizeEnabledNodes(group),
+      nodes: [...summarizeEnabledNodes(group), ...(index === 0 ? summarizeMachines(config) : [])],
       has: getOncePerStackAlarms(index === 0, sources, config),
     })),
     ...Array.from({ length: chains }, () => CHAIN),
@@ -68,6 +71,7 @@ export function countDeployedResources(config: Config): Deployed {
       countGaugesWithDimension('network') +
       countGaugesWithDimension('node') * nodes.length +
       nodes.filter(({ replicated }) => replicated === true).length +
+      sum(nodes, ({ machine }) => (machine === undefined ? 0 : 1 + Number(machine.hasReplica))) +
       stacks.slice(1).filter((stack) => stack.nodes.length > 0).length +
       2 * stacks.flatMap((stack) => (stack.chain === true ? stack.nodes : [])).length +
       sum(nodes, ({ components }) => components),
@@ -101,6 +105,14 @@ const summarizeEnabledNodes = ({ nodes, captures }: NodeGroup): MonitoredStack['
       return { components: components.length, checksIdentities, secrets, replicated: replication !== undefined };
     });
 
+const summarizeMachines = (config: Config): MonitoredStack['nodes'] =>
+  listWatchedMachines(config).map(({ watched, hasReplica }) => ({
+    components: watched.components.length,
+    checksIdentities: false,
+    secrets: false,
+    machine: { hasReplica },
+  }));
+
 const LOCKS: MonitoredStack = { nodes: [], has: new Set(['locks'] as const) };
 const REPORTS: MonitoredStack = { nodes: [], has: new Set(['reports'] as const) };
 const PER_WORKFLOW = ['workflow', 'SCHEDULE_UNDELIVERED'] as const;
@@ -115,8 +127,10 @@ function getOncePerStackAlarms(
   sources: readonly CaptureSource[],
   config: Config,
 ): MonitoredStack['has'] {
-  // A network of chains has no workflow in its first stack.
-  const has = new Set<AwsRule['each'] | AwsAlarm>(config.nodes.every(isChainNode) ? [] : PER_WORKFLOW);
+  // A network of chains and machines has no workflow in its first stack.
+  const has = new Set<AwsRule['each'] | AwsAlarm>(
+    config.nodes.every((node) => isChainNode(node) || isMachineNode(node)) ? [] : PER_WORKFLOW,
+  );
   if (!isFirstStack) return has;
   for (const each of ['retention', 'RETENTION_FAILED', 'KEY_ENDANGERED', 'CHECK_FAILED', 'WATCHDOG_SILENT'] as const)
     has.add(each);
@@ -143,6 +157,8 @@ function countAlarms(name: AwsAlarm, { nodes, chain, drilled = 0, oldest = 0, ha
   if (each === 'node') return watched.length;
   if (each === 'drilled node') return name === 'OLDER_TEST_FAILED' ? oldest : drilled;
   if (each === 'replicated node') return nodes.filter(({ replicated }) => replicated === true).length;
+  if (each === 'machine') return nodes.filter(({ machine }) => machine !== undefined).length;
+  if (each === 'replica') return nodes.filter(({ machine }) => machine?.hasReplica === true).length;
   if (each === 'chain') return chain === true ? nodes.length : 0;
   return has.has(each) || has.has(name) ? ('names' in metric ? metric.names.length : 1) : 0;
 }
@@ -164,5 +180,7 @@ const countGaugesWithDimension = (dimension: Dimension): number =>
         'ReadBackWaits',
         'OlderTestFailed',
         'WatchdogRuns',
+        'MachineChecks',
+        'ReplicaFaults',
       ].includes(name),
   ).length;

@@ -46,6 +46,8 @@ export function groupNodesIntoStacks(config: Config): readonly NodeGroup[] {
   const groups: NodeGroup[] = [];
   for (const node of getBackupNodes(config)) {
     const { node: name } = node.run;
+    if (configured.get(name)?.machine !== undefined) continue;
+
     const fargate = tasks[name] === undefined ? {} : { [name]: tasks[name] };
     const alone = {
       nodes: [node],

@@ -7,6 +7,7 @@ import type { EthereumNode, SetNode } from '../nodes.ts';
 import { isChainNode } from '../order.ts';
 import { findShortLocks } from '../retention/lock-periods.ts';
 import type { Config } from '../schema.ts';
+import { isMachineNode } from '../sections/machines.ts';
 import { getCaptureSources } from './capture-sources.ts';
 import { findColdStorageWarning } from './cold-storage.ts';
 import { describeCopyQuotaOverruns } from './copy-quota.ts';
@@ -36,7 +37,7 @@ export function findAwsProblems(config: Config, { isDeploying = false } = {}): A
   const captures = getCaptureSources(config);
   const problems = [
     ...config.nodes
-      .filter(({ enabled }) => enabled)
+      .filter((node) => node.enabled && !isMachineNode(node))
       .flatMap((node) =>
         isChainNode(node) ? findChainProblems(node, isDeploying) : findCaptureProblems(node, captures[node.name] ?? {}),
       ),
@@ -258,7 +259,8 @@ function findMissingRecipients(config: Config, captures: Readonly<Record<string,
   if (encryption !== 'none' && encryption.recipients !== undefined) return [];
 
   const sources = Object.values(captures).flatMap((each) => Object.values(each));
-  if (!sources.some((source) => 'dump' in source || 'identities' in source || 'fetched' in source)) return [];
+  const hasEncryptedFiles = sources.some((source) => 'dump' in source || 'identities' in source || 'fetched' in source);
+  if (!hasEncryptedFiles && !config.nodes.some(isMachineNode)) return [];
 
   const message =
     'only a KMS key of the first account and Region opens dumps and identities: if either is lost, so are their copies in the second vault';

@@ -16,6 +16,8 @@ export interface AwsRule {
     | 'second vault'
     | 'members'
     | 'replicated node'
+    | 'machine'
+    | 'replica'
     | DrillScope;
   readonly breaches: 'above' | 'below';
   /** A fixed number, `rpo` (`RPO_FACTOR` times the node's backup interval), or `drills` (the interval of drills). */
@@ -25,7 +27,7 @@ export interface AwsRule {
   readonly periods: number;
   readonly missing: 'breaching' | 'notBreaching' | 'ignore';
   /** The alarm that reports missing values, if this one does not. Missing watchdog metrics must never go unnoticed. */
-  readonly absenceReportedBy?: 'WATCHDOG_SILENT' | 'MEMBER_LAGS' | 'DRILL_OVERDUE' | undefined;
+  readonly absenceReportedBy?: 'WATCHDOG_SILENT' | 'MEMBER_LAGS' | 'DRILL_OVERDUE' | 'MACHINE_SILENT' | undefined;
 }
 
 /** `drilled node`: a node with drills on AWS. `drills`: the drill state machine. */
@@ -164,6 +166,24 @@ export const ALARMS = {
       'the replica of a Lightning node does not answer, lacks its newest changes, or could not be restored: the loss of the ' +
       'node’s machine could close its channels',
     serve: true,
+    aws: {
+      ...newestSetRule,
+      metric: createGaugeMetric('ReplicaFaults'),
+      each: 'replica',
+      absenceReportedBy: 'MACHINE_SILENT',
+    },
+  },
+  MACHINE_SILENT: {
+    level: 'page',
+    means: 'the machine that backs up a node has not reported for 15 minutes: it takes no backup, and checks nothing',
+    serve: false,
+    aws: {
+      ...absenceBreaches,
+      metric: createGaugeMetric('MachineChecks'),
+      each: 'machine',
+      breaches: 'below',
+      threshold: 1,
+    },
   },
   DISK_TOO_FULL: {
     level: 'notify',

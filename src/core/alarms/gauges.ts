@@ -1,6 +1,9 @@
 /** CloudWatch's namespace for our own metrics. */
 export const NAMESPACE = 'Ledgerhold';
 
+/** Where a machine publishes its node's metrics. IAM can limit a role to a namespace, but not to a dimension. */
+export const getMachineNamespace = (network: string, node: string): string => `${NAMESPACE}/${network}/${node}`;
+
 /** Everything that the watchdog and the delivery measure. A failed measurement has no value, which raises an alarm. */
 export const GAUGES = {
   /**
@@ -62,6 +65,10 @@ export const GAUGES = {
   NodesWatched: { unit: 'Count', of: ['network'] },
   /** 1 for each run over the nodes of a stack other than the first. `node` is the first of them. */
   WatchdogRuns: { unit: 'Count', of: ['network', 'node'] },
+  /** 1 for each round of checks by the machine that backs a node up. In the node's own namespace, as is the next. */
+  MachineChecks: { unit: 'Count', of: ['network', 'node'] },
+  /** 1 while that machine finds that the node's replica could not replace it. */
+  ReplicaFaults: { unit: 'Count', of: ['network', 'node'] },
   /** Counts of members whose store denies access, that miss older files, or whose backfill makes no progress. */
   MembersSuspended: { unit: 'Count', of: ['network'] },
   MembersLagging: { unit: 'Count', of: ['network'] },

@@ -3,6 +3,7 @@ import { getChainCompanionNode } from '#config/chain/payloads.ts';
 import { runsOnAws } from '#config/from-aws.ts';
 import type { SetNode } from '#config/nodes.ts';
 import { isChainNode } from '#config/order.ts';
+import { isMachineNode } from '#config/sections/machines.ts';
 import type { Slot } from '#core/names.ts';
 import type { Reason } from '#core/sets/manifest.ts';
 import { toSlot } from '#core/time/schedule.ts';
@@ -75,6 +76,7 @@ async function runNodeBackup(ctx: Context, request: NodeBackupRequest): Promise<
 export function hasLocalRetention({ config }: Context, name: string | undefined): boolean {
   const node = requireNamedOrOnlyNode(config, name);
   const expiring = isChainNode(node) ? getChainCompanionNode(node) : node;
+  if (isMachineNode(node)) return false;
   if (expiring === undefined || runsOnAws(config, expiring) || isDumpedInFargate(config, expiring)) return false;
   return Object.keys(getNodeRetention(config, expiring)).length > 0;
 }

@@ -18,6 +18,7 @@ import type { CheckJob } from '#vault/checks/run.ts';
 import { findPgBackRestConfig } from '../restore/kinds/pgbackrest/plan/servers.ts';
 import { type LedgerTable, loadHooksOfAll } from '../shared/ledger-table.ts';
 import { prepareSetNode } from '../shared/nodes.ts';
+import { isOnOtherMachine } from '../shared/requests/own-machine.ts';
 import { awsConfigCheck } from './aws/aws-config.ts';
 import { bucketCheck } from './aws/bucket.ts';
 import { drillsCheck } from './aws/drills.ts';
@@ -207,7 +208,12 @@ export async function createConfigCheckJobs(
     check,
     subject,
     run: async (signal) => {
-      const setNodes = ofJob.filter(isSetNode);
+      const setNodes: SetNode[] = [];
+      for (const node of ofJob.filter(isSetNode))
+        if (!['node', 'probe'].includes(check.needs) || !(await isOnOtherMachine(ctx.config, node)))
+          setNodes.push(node);
+      if (check.forEach !== undefined && setNodes.length === 0 && ofJob.every(isSetNode)) return [];
+
       try {
         const nodes = await prepareNodes(check, setNodes);
         return await check.run({

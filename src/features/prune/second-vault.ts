@@ -2,7 +2,9 @@
 
 import { isBackedUpOnAws } from '#config/aws/capture-sources.ts';
 import { isSecondVaultCopiedOnAws } from '#config/from-aws.ts';
+import type { AnyNode } from '#config/nodes.ts';
 import type { Config, VaultLocation } from '#config/schema.ts';
+import { isMachineNode } from '#config/sections/machines.ts';
 import { runBestEffort } from '#core/errors.ts';
 import type { RetentionPolicy } from '#core/sets/retention-policy.ts';
 import { keepsAll } from '#core/sets/retention-policy.ts';
@@ -28,7 +30,8 @@ export function findSecondVaultPolicy(config: Config, { folder }: VaultLocation,
 
 /** The config's nodes, except those whose copies the second account prunes. */
 export function listNodesCopiedHere(config: Config): string[] {
-  const nodes = config.nodes.filter((node) => !(isSecondVaultCopiedOnAws(config) && isBackedUpOnAws(config, node)));
+  const isOfStack = (node: AnyNode) => isBackedUpOnAws(config, node) || isMachineNode(node);
+  const nodes = config.nodes.filter((node) => !(isSecondVaultCopiedOnAws(config) && isOfStack(node)));
   return listNodeLogs(nodes).flatMap(({ name, kind }) => (kind === 'sets' ? name : []));
 }
 

@@ -2,6 +2,7 @@ import { listChainCompanionNodes } from '#config/chain/payloads.ts';
 import { isSetNode } from '#config/order.ts';
 import type { Config } from '#config/schema.ts';
 import { findSecretReferences, readSecret, SecretMissing } from '#config/secrets.ts';
+import { isMachineNode } from '#config/sections/machines.ts';
 import { pause } from '#local/timers.ts';
 import { getSetLedger } from '#protocols/registry.ts';
 import { type RestartReport, restartStoppedNodesOrWarn } from '../backup/halted-nodes.ts';
@@ -24,6 +25,7 @@ import { readBackServedNode } from './jobs/read-back.ts';
 import { createRepair } from './jobs/repair.ts';
 import { createRestoreTests } from './jobs/restore-tests.ts';
 import { createRetiredNodeCare } from './jobs/retired.ts';
+import { toMachinePorts } from './machine.ts';
 import type { ServePorts } from './scheduler/ports.ts';
 import type { ServedNode } from './slots/node-schedule.ts';
 import { listServedNodes } from './slots/served-nodes.ts';
@@ -64,6 +66,7 @@ export async function prepareServe(base: Context, recordFailure?: FailureRecorde
     ctx,
     ...(recordFailure && { recordFailure }),
   });
+  const isMachine = ctx.config.nodes.some(isMachineNode);
   const renewDueLocks = createLockRenewal(ctx);
   const ports: ServePorts = {
     steps,
@@ -81,7 +84,7 @@ export async function prepareServe(base: Context, recordFailure?: FailureRecorde
       [
         await renewDueLocks(signal),
         await tests.run(node, signal),
-        await readBackServedNode(ctx, node, signal, recordFailure),
+        !isMachine && (await readBackServedNode(ctx, node, signal, recordFailure)),
       ].includes(true),
     retired: createRetiredNodeCare(ctx, recordFailure),
     audit: createAuditJob(ctx, recordFailure),
@@ -96,7 +99,7 @@ export async function prepareServe(base: Context, recordFailure?: FailureRecorde
     ...(ctx.config.nodes.some(hasLightningReplica) && { checkSeconds: 60 }),
     ...createDeadMansSwitchPorts(ctx),
   };
-  return { nodes, ports };
+  return { nodes, ports: isMachine ? toMachinePorts(ctx, ports, recordFailure) : ports };
 }
 
 /** Creates the assessment of the served nodes. The private payloads of a chain count as part of it. */

@@ -12,6 +12,7 @@ import { hostsOnlyConsole } from './console-only.ts';
 import type { ServeFailure } from './failures.ts';
 import { type FollowPorts, followConfig, type Service } from './follow/follow.ts';
 import type { ListenAddress } from './listener.ts';
+import { narrowToOwnNodes } from './machine.ts';
 import type { ServeMetrics } from './metrics/metrics.ts';
 import type { NotificationBacklog } from './notifications/dispatcher.ts';
 import { NotificationFailed } from './notifications/notify.ts';
@@ -36,7 +37,8 @@ export interface ServeResult {
 }
 
 /** Does the work that is due now: runs, retention, the second vault, deliveries and alarms. A failed slot is a result. */
-export async function serveOnce(ctx: Context): Promise<ServeResult> {
+export async function serveOnce(given: Context): Promise<ServeResult> {
+  const ctx = await narrowToOwnNodes(given);
   await warnOfSetup(ctx);
   return withOnceLock(ctx, () => runDueWork(ctx));
 }
@@ -78,7 +80,10 @@ export async function serveUntilAborted(
   onConfig: FollowPorts['onConfig'] = async () => {},
 ): Promise<never> {
   const serve = async (metrics?: ServeMetrics): Promise<never> => {
-    const prepare = (each: Context) => (hostsOnlyConsole(each) ? prepareWait(each) : prepareSchedules(each, metrics));
+    const prepare = async (given: Context) => {
+      const each = await narrowToOwnNodes(given);
+      return hostsOnlyConsole(each) ? prepareWait(each) : prepareSchedules(each, metrics);
+    };
     if (ctx.source !== undefined) return followConfig(ctx, ctx.source, { prepare, onConfig });
 
     await onConfig(ctx);

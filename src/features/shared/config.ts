@@ -149,18 +149,21 @@ export function selectNamedOrEnabledNodes(config: Config, name: string | undefin
 
 /** Opens the encryption for the config's age recipients or KMS key. The result cannot decrypt. */
 export async function openEncryption(
-  { config: { encryption } }: LoadedConfig,
+  { config: { encryption, aws } }: LoadedConfig,
   testRecipient?: string,
 ): Promise<Encryption> {
   if (encryption === 'none') return noEncryption;
   const { recipients } = encryption;
   if (recipients !== undefined) {
+    const all = [...recipients, ...(testRecipient === undefined ? [] : [testRecipient])];
+    if (aws?.encryptionKey !== undefined) {
+      const { openDeployedEncryption } = await import('#aws/open.ts');
+      return { ...(await openDeployedEncryption(aws.encryptionKey, all)), recipients };
+    }
+
     // Imported here, because loading the age library takes a tenth of a second.
     const { createAgeEncryption } = await import('#io/crypto/age.ts');
-    return {
-      ...createAgeEncryption([...recipients, ...(testRecipient === undefined ? [] : [testRecipient])]),
-      recipients,
-    };
+    return { ...createAgeEncryption(all), recipients };
   }
   const { openKmsEncryption } = await import('#aws/open.ts');
   return openKmsEncryption(encryption.kms);

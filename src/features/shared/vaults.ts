@@ -1,6 +1,7 @@
 import { isSecondVaultCopiedOnAws } from '#config/from-aws.ts';
 import type { Config, VaultLocation } from '#config/schema.ts';
 import { findSecretReferences, readSecret } from '#config/secrets.ts';
+import { isMachineNode } from '#config/sections/machines.ts';
 import { LedgerholdError, tryOrUndefined } from '#core/errors.ts';
 import { parseExactTime } from '#core/time/parse-time.ts';
 import { isSameVault, type Vault, type VaultJanitor } from '#core/vault.ts';
@@ -8,6 +9,7 @@ import { assertFolderStillMounted, openStore as openFolderStore, recordFolderMou
 import type { Store, StoreOpener, StoreSources } from '#stores/kind.ts';
 import { ADDRESS_FORMS, getBucketSettings, getVaultKind, VAULT_KINDS, withBucketSettings } from '#stores/kinds.ts';
 import { VaultReadOnly, viewVaultAsOf, viewVaultReadOnly } from '#vault/access/as-of.ts';
+import { forwardVault } from '#vault/access/forward.ts';
 import { assertVaultFilled } from '#vault/catch-up/fill-log.ts';
 import { FORMAT_KEY } from '#vault/layout/layout.ts';
 import type { LoadedConfig } from './config.ts';
@@ -36,16 +38,31 @@ export function isSelfHosted(location: VaultLocation, config: Config): boolean {
   return location === config.secondVault && !isSecondVaultCopiedOnAws(config);
 }
 
+const isWrittenByMachines = (location: VaultLocation, config: Config | undefined): boolean =>
+  location === config?.vault && config.nodes.some(isMachineNode);
+
+/** A machine may not write below `keys/`. The stack has stored its key there, so nothing needs to be written. */
+const withoutRepeatedKeys = (vault: Vault): Vault => ({
+  ...forwardVault(vault),
+  putOnce: async (key, ...rest) =>
+    key.startsWith('keys/') && (await vault.stat(key)) !== undefined ? false : vault.putOnce(key, ...rest),
+});
+
 /** Loads the code of a bucket only if it is needed. Makes no request. */
 export async function openStore(location: VaultLocation, sources: VaultSources): Promise<Store> {
   if (location.folder !== undefined) return openFolderStore(location.folder, toStoreSources(sources));
   const { name, settings } = getVaultKind(location);
   const module: { openStore: StoreOpener<unknown> } = await import(`../../stores/${name}/open.ts`);
-  return module.openStore(settings, {
+  const { config, isOwnVault = false } = sources;
+  // No function of the stack locks what a machine writes.
+  const isOfMachines = isWrittenByMachines(location, config);
+  const objectLock = isOfMachines ? config?.aws?.objectLock : undefined;
+  const store = await module.openStore(objectLock === undefined ? settings : { ...Object(settings), objectLock }, {
     ...toStoreSources(sources),
-    locksByDefault: sources.config === undefined ? sources.isOwnVault === true : isSelfHosted(location, sources.config),
+    locksByDefault: config === undefined ? isOwnVault : isOfMachines || isSelfHosted(location, config),
     warn: (message) => sources.report?.({ type: 'warning', message }),
   });
+  return isOfMachines ? { ...store, vault: withoutRepeatedKeys(store.vault) } : store;
 }
 
 /** Opens a vault. Makes no calls, so it does not show if the vault can be reached. */

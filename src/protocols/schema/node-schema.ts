@@ -142,6 +142,10 @@ export const defineSetNodeSchema = <Name extends string, More extends z.ZodRawSh
       probe: Probe.optional().describe(
         'On AWS: a Lambda that reads the node’s RDS databases for backups, `doctor` and recoveries. It logs in with `positions`',
       ),
+      machine: z
+        .strictObject({ role: z.string().min(1).describe('The name of the IAM role with which it runs `serve`') })
+        .optional()
+        .describe('On AWS: a machine of yours backs the node up. The stack prunes, copies and watches its backups'),
       archive: Archive.optional().describe(
         'For a node in RDS: also stores encrypted dumps in the vault, as the node NAME-archive. They log in with `positions`',
       ),

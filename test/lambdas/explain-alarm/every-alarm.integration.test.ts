@@ -54,6 +54,9 @@ const MEASURED: Readonly<Record<string, readonly AlarmName[]>> = {
 const UNREAD_CAUSES: Readonly<Partial<Record<AlarmName, RegExp>>> = {
   // Only a person may read the queue. SCHEDULE_SILENT names the node.
   SCHEDULE_UNDELIVERED: /^Concerns: \S.*Cause: .*dead-letter queue.*Remedy: \S/s,
+  // Only the machine has the log.
+  MACHINE_SILENT: /^Concerns: shop .*Cause: .*Its log has any error.*Remedy: Start the machine/s,
+  REPLICA_FAILING: /^Concerns: shop .*Cause: .*log of `serve`.*Remedy: Run `ledgerhold lightning status/s,
   // The function has a stack of its own here.
   REPORT_FAILED: /^Concerns: acme.*Cause: .*log has the error.*Remedy: Run `ledgerhold report/s,
 };
@@ -100,6 +103,7 @@ nodes:
     vpc: ${VPC}
     pruningWindow: 30 days
     components: { participant: { postgres: { url: 'postgres://node@127.0.0.1:9/participant' } } }
+  - { name: shop, protocol: lightning, folder: /var/lib/lightning, machine: { role: shop } }
   - { name: chain, protocol: ethereum, client: besu, monitor: { rpc: 'http://127.0.0.1:9' }, validators: [{ name: a, rpc: 'http://127.0.0.1:9' }], vpc: ${VPC}, restore: { image: 'besu:26', genesis: '${genesis}' } }`;
   const app = new App({ context: { [UNBUNDLED]: true } });
   createAllStacks(app, parseConfigForCdkDeploy('ledgerhold.yaml', yaml), parse(yaml));

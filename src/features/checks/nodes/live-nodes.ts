@@ -22,6 +22,7 @@ import { openLiveDatabases } from '../../shared/databases/database-readers.ts';
 import { createNodePorts } from '../../shared/ledgers/ledger-ports.ts';
 import { omitNotStarted } from '../../shared/ledgers/successors.ts';
 import { type PreparedNode, prepareSetNode } from '../../shared/nodes.ts';
+import { isOnOtherMachine } from '../../shared/requests/own-machine.ts';
 import { loadCheckHooks } from '../ledger.ts';
 import { askLiveDatabases, type LiveAnswers } from './live-answers.ts';
 
@@ -128,6 +129,8 @@ interface LiveCopies {
 }
 
 async function readLiveCopies(ctx: Context, node: SetNode, timeoutSeconds: number): Promise<LiveCopies> {
+  if (await isOnOtherMachine(ctx.config, node)) return { copies: [], failure: undefined };
+
   const ledger = getSetLedger(node.protocol);
   const hooks = await loadCheckHooks(ctx.ledgers, node.protocol);
   const others = ctx.config.nodes.filter(isSetNode).filter(({ protocol }) => protocol === node.protocol);
@@ -159,6 +162,7 @@ async function readLivePositions(
   const parts = listConfiguredDatabasesWithInvariants(ctx);
   const resolved = await Promise.allSettled(
     parts.map(async (part) => {
+      if (await isOnOtherMachine(ctx.config, part.config)) return [];
       const prepared = await prepare(part.config);
       const database = openLiveDatabases(ctx, prepared).get(part.component);
       if (database === undefined) return [];

@@ -22,6 +22,8 @@ export interface MonitorPorts {
   readonly assess: () => Promise<Assessment>;
   /** Puts back the damaged files that the other vault has. Resolves to true if it has tried. */
   readonly repair?: (assessment: Assessment, signal: AbortSignal) => Promise<boolean>;
+  /** Tells a stack which alarms are raised here, after each round of checks. */
+  readonly report?: () => Promise<void>;
   /** Pings the dead man's switch. */
   readonly ping: (signal: AbortSignal) => Promise<void>;
 }
@@ -58,6 +60,7 @@ export async function refreshAlarms(ports: MonitorPorts, signal: AbortSignal): P
   const keeps = (raised: RaisedAlarm) =>
     isWaiting(assessment, raised) || couldNotCheck(assessment, raised) || mayBeOfRetiredNode(assessment, raised);
   await alarms.sync(toFoundAlarms(joined), keeps, signal);
+  await ports.report?.();
   return assessment;
 }
 

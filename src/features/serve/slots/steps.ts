@@ -3,6 +3,7 @@ import pLimit from 'p-limit';
 import { getChainCompanionNode } from '#config/chain/payloads.ts';
 import type { EthereumNode } from '#config/nodes.ts';
 import { isChainNode } from '#config/order.ts';
+import { isMachineNode } from '#config/sections/machines.ts';
 import { findOpenMaintenance } from '#core/alarms/maintenance.ts';
 import { hasReachedFilesPerRunLimit } from '#core/chain/chain.ts';
 import { dropFailure } from '#core/errors.ts';
@@ -81,7 +82,8 @@ export async function createSlotSteps(base: ServeContext, tests: RestoreTests): 
       const run = await backUpInFreeSlot(due, backUp, () => isSealed(name, due)).catch(dropFailure(SlotRunning));
       if (run === undefined) return { outcome: 'running' };
       if (run.outcome !== 'sealed') return run;
-      await oneAtATime(() => storeConfigOrWarn(ctx));
+      // The stack stores the config of its machines.
+      if (!ctx.config.nodes.some(isMachineNode)) await oneAtATime(() => storeConfigOrWarn(ctx));
       await rememberNewestBackups(ctx, listNodeLogs([requireNamedOrOnlyNode(ctx.config, name)]));
       return run;
     },

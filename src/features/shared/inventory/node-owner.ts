@@ -2,6 +2,7 @@
 
 import { isBackedUpOnAws } from '#config/aws/capture-sources.ts';
 import type { Config } from '#config/schema.ts';
+import { isMachineNode } from '#config/sections/machines.ts';
 import { ignoreError, ignoreViolation } from '#core/errors.ts';
 import type { Manifest } from '#core/sets/manifest.ts';
 import { ColdObject, type Vault } from '#core/vault.ts';
@@ -23,7 +24,7 @@ const listScheduledNames = (config: Config): string[] => listScheduledLogs(confi
 
 /** The deployment that would prune a retired node of this name. */
 function findStack(config: Config, node: string): Config['aws'] {
-  const onAws = listNodeLogs(config.nodes.filter((each) => isBackedUpOnAws(config, each)));
+  const onAws = listNodeLogs(config.nodes.filter((each) => isBackedUpOnAws(config, each) || isMachineNode(each)));
   return !isInConfig(config, node) || onAws.some(({ name }) => name === node) ? config.aws : undefined;
 }
 

@@ -2,6 +2,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { runsOnAws } from '#config/from-aws.ts';
 import { isChainNode } from '#config/order.ts';
 import type { Config } from '#config/schema.ts';
+import { isMachineNode } from '#config/sections/machines.ts';
 import { ignoreError, ignoreViolation, readOrElse } from '#core/errors.ts';
 import { listData } from '#core/kinds/kinds.ts';
 import type { Manifest } from '#core/sets/manifest.ts';
@@ -140,7 +141,7 @@ export async function listRetiredNodes(ctx: Context, vault: Vault, sources: Node
 /** Whether `prune` leaves a node's deletions to the deployed stack. It does so for every node outside the config. */
 export function isRetainedOnAws(config: Config, name: string): boolean {
   if (!isInConfig(config, name)) return config.aws !== undefined;
-  return config.nodes.some((node) => node.name === name && runsOnAws(config, node));
+  return config.nodes.some((node) => node.name === name && (runsOnAws(config, node) || isMachineNode(node)));
 }
 
 /** Whether a node that has left a deployed config still has backups in RDS. */
