@@ -29,26 +29,17 @@ export class Components {
     );
   }
 
-  #toComponent(component: ComponentProps, { name, vpc, archive }: NodeProps, probe: SetNode['probe']): Settings {
+  #toComponent(component: ComponentProps, node: NodeProps, probe: SetNode['probe']): Settings {
     assertNoJsonSecret(component);
 
     const { database, positions, ...rest } = component;
     if (!isDatabase(database)) {
       if (positions === undefined) return { ...rest, postgres: { url: database } };
-      throw new PropsInvalid(`a dump of ${name} has \`positions\``, 'Leave them out: each dump records its own.');
+      throw new PropsInvalid(`a dump of ${node.name} has \`positions\``, 'Leave them out: each dump records its own.');
     }
     this.databases.add(database);
 
-    // A secret names one database, so it cannot stand for two components.
-    const isAlone = this.#all.filter((each) => each.database === database).length === 1;
-    // A dump needs a name. Whoever has asked for a probe of a whole instance relies on the name in its secret.
-    const isSearched = probe !== undefined && archive === undefined && (probe.automatic === true || !isAlone);
-    const given = toPositions(database, positions, isSearched || ((vpc ?? probe ?? archive) !== undefined && isAlone));
-    const login = isSearched && given && positions === undefined ? { ...given, findDatabase: true } : given;
-    if (archive !== undefined && lacksDatabaseName(database, login)) {
-      const text = `the secret of ${database.node.path} names no database, so every dump of its archive fails. Give its component \`positions: { databaseName }\`.`;
-      refuseAtSynthesis(this.#scope, 'ledgerhold:database-name', () => text);
-    }
+    const login = this.#toLogin(database, positions, node, probe);
     if (isSecret(login?.['url'])) this.logins.add(login['url']);
 
     const master = findOwnSecret(database);
@@ -59,6 +50,26 @@ export class Components {
     return 'clusterIdentifier' in database
       ? { ...common, rdsCluster: database.clusterIdentifier }
       : { ...common, rds: database.instanceIdentifier };
+  }
+
+  #toLogin(
+    database: Database,
+    positions: PositionsProps | undefined,
+    { vpc, archive }: NodeProps,
+    probe: SetNode['probe'],
+  ): Settings | undefined {
+    // A secret names one database, so it cannot stand for two components.
+    const isAlone = this.#all.filter((each) => each.database === database).length === 1;
+    // A dump needs a name. Whoever has asked for a probe of a whole instance relies on the name in its secret.
+    const isSearched = probe !== undefined && archive === undefined && (probe.automatic === true || !isAlone);
+    const isImplied = isSearched || ((vpc ?? probe ?? archive) !== undefined && isAlone);
+    const login = toPositions(database, positions, isImplied);
+
+    if (archive !== undefined && lacksDatabaseName(database, login)) {
+      const text = `the secret of ${database.node.path} names no database, so every dump of its archive fails. Give its component \`positions: { databaseName }\`.`;
+      refuseAtSynthesis(this.#scope, 'ledgerhold:database-name', () => text);
+    }
+    return isSearched && login && positions === undefined ? { ...login, findDatabase: true } : login;
   }
 }
 

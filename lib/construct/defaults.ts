@@ -52,9 +52,9 @@ export class Defaults {
     this.props = isRequested || this.#tests === 'on' ? { ...props, testRestoreEvery: TEST_EVERY } : props;
   }
 
-  /** Whether the snapshots are tested although no prop asks for it. */
-  get hasTests(): boolean {
-    return this.#tests === 'on';
+  /** Undefined for a config file, whose nodes are not in the props, and get no defaults. */
+  get decisions(): { readonly hasDefaultTests: boolean } | undefined {
+    return this.props.nodes.length === 0 ? undefined : { hasDefaultTests: this.#tests === 'on' };
   }
 
   /** Where a node gets a probe that no prop asks for. */
@@ -65,7 +65,9 @@ export class Defaults {
 
   /** What the defaults cost, and at most one refusal for all that they cannot protect. */
   listRemarks(config: Config): Remark[] {
-    const cost = describeDefaultCost(config, this.hasTests);
+    if (this.decisions === undefined) return [];
+
+    const cost = describeDefaultCost(config, this.decisions.hasDefaultTests);
     const choices = [...this.#listProbeChoices(config), ...(this.#tests === 'no route' ? [TEST_CHOICE] : [])];
     return [
       ...(cost === undefined ? [] : [{ id: 'ledgerhold:default-cost', text: cost, warns: false }]),

@@ -24,7 +24,7 @@ import { addNetworkTags } from '../network/network-tags.ts';
 import { buildEcsPermissions, listServiceConstructs } from '../operator/ecs-deployment.ts';
 import { hasEksNode } from '../operator/eks-deployment.ts';
 import { type GrantContext, grantOperator } from '../operator/grants.ts';
-import { allowClosingBackups, grantMachine } from '../operator/machines.ts';
+import { allowClosingBackups, grantMachines } from '../operator/machines.ts';
 import { listGrantedDatabases } from '../operator/restore-grants.ts';
 import { listRestoreLogins } from '../operator/restore-logins.ts';
 import { admitRestorer } from '../operator/second-vault.ts';
@@ -176,7 +176,7 @@ export class Ledgerhold extends Construct implements IConnectable {
           : [stacks.get(findArchiveSource(parsed.config, node)?.name ?? node) ?? this, getStackName(network, kind)],
       restoreTokens: parsed.restoreTokens,
       own: props,
-      decidedByProps: !(FILE in props) ? { hasDefaultTests: protection.hasTests } : undefined,
+      decidedByProps: protection.decisions,
       grants,
       document: pinGroups(omitGenesisPaths(document, props), parsed.config),
     });
@@ -196,7 +196,7 @@ export class Ledgerhold extends Construct implements IConnectable {
       inheritPermissionsBoundary(secondStack, watch.watchdog.role);
     }
     addRemarks(this, [...listRemarks(), ...listIdlePropRemarks(written, parsed.config)]);
-    if (!(FILE in props)) addRemarks(this, protection.listRemarks(parsed.config));
+    addRemarks(this, protection.listRemarks(parsed.config));
     this.bucket = storage.bucket as IBucket;
     this.encryptionKey = storage.envelopeKey;
     this.signingKey = storage.signingKey;
@@ -208,7 +208,7 @@ export class Ledgerhold extends Construct implements IConnectable {
     const ofNodes = listRestoreLogins(parsed.config.nodes, parsed.restoreTokens, grants.logins, secrets);
     const watchdogArn = watch.watchdog.lambda.functionArn;
     this.#grants = { ...grants, ...ofNodes, parts, secondVault: second, watchdogArn };
-    for (const machine of machines) grantMachine(storage, machine, this.#grants);
+    grantMachines(storage, machines, this.#grants);
     for (const part of parts) addNetworkTags(part, network);
     const created = parts.flatMap(({ node }) => node.findAll());
     this.alarms = created.filter((each) => each instanceof Alarm);

@@ -24,8 +24,12 @@ const listOwnPatterns = (node: string): string[] => [
   ...['leases', 'schedules', 'evidence', 'drills', 'lightning'].map((folder) => `${folder}/${node}/*`),
 ];
 
-/** Lets a role run `serve` for its nodes. The policy is in the vault's stack, which refers to the role anyway. */
-export function grantMachine(storage: Storage, { role, nodes, secrets }: MachineGrant, context: GrantContext): void {
+/** Lets each role run `serve` for its nodes. The policies are in the vault's stack, which refers to the roles anyway. */
+export function grantMachines(storage: Storage, machines: readonly MachineGrant[], context: GrantContext): void {
+  for (const machine of machines) grantMachine(storage, machine, context);
+}
+
+function grantMachine(storage: Storage, { role, nodes, secrets }: MachineGrant, context: GrantContext): void {
   const { network, bucket, bucketKey, envelopeKey, signingKey, lock } = storage;
   const policy = new Policy(storage, `Machine-${role.node.addr}`, { roles: [role] });
   grantOperator(policy, storage, 'read', context);

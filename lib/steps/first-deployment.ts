@@ -3,7 +3,6 @@ import { type Alarm, CfnAlarm, TreatMissingData } from 'aws-cdk-lib/aws-cloudwat
 import { CfnSecurityGroupIngress } from 'aws-cdk-lib/aws-ec2';
 import { CfnSchedule } from 'aws-cdk-lib/aws-scheduler';
 import type { Construct } from 'constructs';
-import { isInCrowdedStack } from '../app/crowded.ts';
 
 /** With what they refer to, these are all resources but alarms and dashboards. Naming every resource would make templates too large. */
 const PREREQUISITE_TYPES = new Set([
@@ -25,6 +24,9 @@ const PREREQUISITE_TYPES = new Set([
   'AWS::StepFunctions::StateMachine',
 ]);
 
+/** A large network has hundreds of security group rules, for whose names its template has no room. */
+const MAX_NAMED_RULES = 40;
+
 /**
  * Has CloudFormation create the schedules of `scope` after its other resources, and alarms on missing data last.
  * A schedule can run as soon as it exists, and a rollback cannot delete a vault that has locked records.
@@ -42,9 +44,8 @@ function addDependencies(resources: readonly CfnResource[]): void {
   // Only the first and the last schedule get long lists.
   const last = others.at(-1) ?? first;
   first.node.addDependency(...resources.filter(({ cfnResourceType }) => PREREQUISITE_TYPES.has(cfnResourceType)));
-  // A large network has hundreds of rules, for whose names its template has no room.
-  if (!isInCrowdedStack(first))
-    first.node.addDependency(...resources.filter((each) => each instanceof CfnSecurityGroupIngress));
+  const rules = resources.filter((each) => each instanceof CfnSecurityGroupIngress);
+  if (rules.length <= MAX_NAMED_RULES) first.node.addDependency(...rules);
   for (const schedule of others) schedule.node.addDependency(first);
   last.node.addDependency(...others.slice(0, -1));
   for (const each of resources)

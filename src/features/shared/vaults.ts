@@ -57,7 +57,7 @@ export async function openStore(location: VaultLocation, sources: VaultSources):
   // No function of the stack locks what a machine writes.
   const isOfMachines = isWrittenByMachines(location, config);
   const objectLock = isOfMachines ? config?.aws?.objectLock : undefined;
-  const store = await module.openStore(objectLock === undefined ? settings : { ...Object(settings), objectLock }, {
+  const store = module.openStore(objectLock === undefined ? settings : { ...Object(settings), objectLock }, {
     ...toStoreSources(sources),
     locksByDefault: config === undefined ? isOwnVault : isOfMachines || isSelfHosted(location, config),
     warn: (message) => sources.report?.({ type: 'warning', message }),

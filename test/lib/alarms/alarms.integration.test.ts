@@ -17,8 +17,7 @@ describe('the alarms of a network', () => {
     // Those of a chain and of members are in stacks of their own: test/lambdas/watchdog/chain.long.test.ts, delivery-stack.
     // These nodes declare no replication: test/lambdas/watchdog/replication.long.test.ts.
     const here = awsAlarms.filter(
-      (name) =>
-        ![...OTHER_STACK_SCOPES, 'replicated node', 'machine', 'replica'].includes(getCloudWatchAlarmRule(name).each),
+      (name) => ![...OTHER_STACK_SCOPES, 'replicated node'].includes(getCloudWatchAlarmRule(name).each),
     );
     expect(new Set(made.alarms.map(({ AlarmName }) => parseAlarmKind(AlarmName)))).toEqual(
       new Set([...here, 'LOCKS_NOT_RENEWED']),

@@ -67,7 +67,7 @@ function synthesize(network: Network, choose: (estate: Estate) => Partial<Ledger
   const template = Template.fromStack(stack);
   const annotations = Annotations.fromStack(stack);
   const list = (find: 'findError' | 'findWarning' | 'findInfo') =>
-    annotations[find]('*', Match.anyValue()).map(({ entry }) => String(entry.data));
+    annotations[find]('*', Match.anyValue()).map(({ entry }) => entry.data as string);
   return {
     template,
     config: JSON.parse(flattenIntrinsics(template.toJSON()['Outputs'].LedgerholdConfig.Value) as string),
@@ -113,7 +113,8 @@ describe('the smallest app', () => {
   });
 
   test('has the same databases with the defaults as without them', () => {
-    const [withDefaults, without] = [synthesize('nat'), synthesize('nat', declineAll)];
+    const withDefaults = synthesize('nat');
+    const without = synthesize('nat', declineAll);
     const readDatabases = ({ template }: typeof without) => template.findResources('AWS::RDS::DBInstance');
     expect(readDatabases(withDefaults)).toEqual(readDatabases(without));
 

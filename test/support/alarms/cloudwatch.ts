@@ -33,6 +33,8 @@ export const OTHER_STACK_SCOPES: readonly string[] = [
   'drills',
   'history',
   'locks',
+  'machine',
+  'replica',
   'reports',
 ];
 
