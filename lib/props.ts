@@ -2,6 +2,7 @@ import type { Duration, Stack } from 'aws-cdk-lib';
 import type { IConnectable, ISecurityGroup, ISubnet, IVpc, SubnetSelection } from 'aws-cdk-lib/aws-ec2';
 import type { IBaseService } from 'aws-cdk-lib/aws-ecs';
 import type { ICluster, IClusterRef } from 'aws-cdk-lib/aws-eks';
+import type { IRole } from 'aws-cdk-lib/aws-iam';
 import type { IKey } from 'aws-cdk-lib/aws-kms';
 import type { IDatabaseCluster, IDatabaseInstance } from 'aws-cdk-lib/aws-rds';
 import type { IBucket } from 'aws-cdk-lib/aws-s3';
@@ -60,10 +61,10 @@ export interface LedgerholdProps extends ResourceProps {
    */
   readonly snapshotQuota?: number;
   /**
-   * How often the newest backup of each node in RDS is restored as a test, in whole days.
-   * @default - never
+   * How often the newest backup of each node in RDS is restored as a test, in whole days. `false` turns the tests off.
+   * @default - every 30 days, except during a take-over
    */
-  readonly testRestoreEvery?: Duration;
+  readonly testRestoreEvery?: Duration | boolean;
   /**
    * How often the oldest kept backup of each tested node is restored too, in whole days. A failure only notifies.
    * @default - never
@@ -587,7 +588,7 @@ export interface CommonNodeProps {
 
 /** A node whose state is in databases or keys. */
 export interface NodeProps extends CommonNodeProps {
-  /** The ledger, such as `splice`, `splice-sv`, `canton` or `multichain`. */
+  /** The ledger, such as `splice`, `splice-sv`, `canton`, `multichain` or `lightning`. */
   readonly protocol: string;
   /**
    * Its databases by role, such as `participant`, `validator-app`, `sequencer` or `mediator`.
@@ -621,9 +622,10 @@ export interface NodeProps extends CommonNodeProps {
   readonly retention?: RetentionProps;
   /**
    * Deploys a Lambda that reads its RDS databases for backups, `doctor` and recoveries. It logs in with `positions`.
-   * @default - none: backups do not detect an emptied database, a changed identity or a stalled node
+   * With `false`, backups do not detect an emptied database, a changed identity or a stalled node.
+   * @default - a probe, if the app shows the databases' VPC, their secrets and a route. Otherwise, `cdk` asks you to choose
    */
-  readonly probe?: ProbeProps;
+  readonly probe?: ProbeProps | boolean;
   /**
    * For a node in RDS: also stores encrypted dumps in the locked vault, as the node `NAME-archive`.
    * @default - only snapshots, which cannot be locked
@@ -631,9 +633,55 @@ export interface NodeProps extends CommonNodeProps {
   readonly archive?: ArchiveProps;
   /**
    * The number of connections, up to 16, over which each dump or archive reads its large tables. Snapshots ignore it.
-   * @default 1, or up to 8 if one connection has limited the previous dump
+   * @default 1, or up to 8 if one connection is too slow
    */
   readonly dumpJobs?: number;
+  /**
+   * The IAM role of the machine that backs it up with `ledgerhold --stack NAME serve`. It gets read access, and may add
+   * this node's backups, but not decrypt or delete any.
+   * @default - the stack backs it up; Lightning needs a machine
+   */
+  readonly machine?: IRole;
+  /**
+   * Lightning and MultiChain: the node's data folder on its `machine`, as an absolute path.
+   * @default - none; Lightning needs it
+   */
+  readonly folder?: string;
+  /**
+   * What may be lost with the node: `channels` for Lightning, `chain` and `off-chain-items` for MultiChain.
+   * @default - nothing, so the node is restorable only if another machine has those
+   */
+  readonly acceptLoss?: readonly string[];
+  /**
+   * MultiChain: the name of the blockchain, as `multichain-cli` takes it.
+   * @default - none; MultiChain needs it
+   */
+  readonly blockchain?: string;
+  /**
+   * MultiChain: the address of the node's JSON-RPC.
+   * @default - none; MultiChain needs it
+   */
+  readonly rpc?: string;
+  /**
+   * MultiChain: `rpcuser` in `multichain.conf`.
+   * @default - multichainrpc
+   */
+  readonly rpcUser?: string;
+  /**
+   * MultiChain: `rpcpassword` in `multichain.conf`, as plain text.
+   * @default - none; MultiChain needs it
+   */
+  readonly rpcPassword?: ISecret;
+  /**
+   * MultiChain: where the node temporarily writes its wallet files on its `machine`, such as `/dev/shm`.
+   * @default - the wallet's files are not backed up
+   */
+  readonly walletFolder?: string;
+  /**
+   * MultiChain: the passphrase of an encrypted wallet, as plain text.
+   * @default - the wallet must be unlocked
+   */
+  readonly walletPassphrase?: ISecret;
 }
 
 /** Where a node's database probe runs. The databases and `connectsTo` are opened to it. */
@@ -705,7 +753,7 @@ export interface ComponentProps {
   readonly reads?: string;
   /**
    * For RDS: the credentials with which the probe and a restore read the database's position in the ledger.
-   * @default - the database's own secret, if the node has `vpc` or `probe`, and no other component is in that database
+   * @default - the database's own secret, if the node has a probe, or if it has `vpc` and no other component is in that database
    */
   readonly positions?: PositionsProps;
   /**
@@ -735,7 +783,7 @@ export interface PositionsProps {
   readonly secret?: ISecret;
   /**
    * The PostgreSQL database that has the component's tables.
-   * @default - the one that the secret names
+   * @default - the one that the secret names. The probe finds it by its tables if the secret names none
    */
   readonly databaseName?: string;
   /**

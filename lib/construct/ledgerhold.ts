@@ -10,6 +10,7 @@ import { Construct } from 'constructs';
 import { getCaptureSources } from '#config/aws/capture-sources.ts';
 import { groupNodesIntoStacks } from '#config/aws/node-groups.ts';
 import type { Config } from '#config/schema.ts';
+import { isMachineNode } from '#config/sections/machines.ts';
 import { findArchive, findArchiveSource } from '#config/sets/archives.ts';
 import { getBackupNodes } from '#config/sets/backup-nodes.ts';
 import { type GaugeName, NAMESPACE } from '#core/alarms/gauges.ts';
@@ -23,6 +24,7 @@ import { addNetworkTags } from '../network/network-tags.ts';
 import { buildEcsPermissions, listServiceConstructs } from '../operator/ecs-deployment.ts';
 import { hasEksNode } from '../operator/eks-deployment.ts';
 import { type GrantContext, grantOperator } from '../operator/grants.ts';
+import { allowClosingBackups, grantMachines } from '../operator/machines.ts';
 import { listGrantedDatabases } from '../operator/restore-grants.ts';
 import { listRestoreLogins } from '../operator/restore-logins.ts';
 import { admitRestorer } from '../operator/second-vault.ts';
@@ -38,11 +40,13 @@ import { createSchedulesLast } from '../steps/first-deployment.ts';
 import { getSecondVaultLocation } from '../storage/second-vault-location.ts';
 import type { Storage } from '../storage/storage.ts';
 import { applyAdoptedVault, refuseEmptyVault } from './adopted-vault.ts';
+import { Defaults } from './defaults.ts';
 import { toConfigDocument } from './document.ts';
 import { assertUsableEarlierKeys, importRetainedKeys } from './earlier-stack.ts';
 import { assertUsableGenesisFiles, omitGenesisPaths } from './genesis.ts';
 import { listIdlePropRemarks } from './idle-props.ts';
 import { assertKnownProps } from './known-props.ts';
+import { listMachineGrants } from './machines.ts';
 import { NodeNetworks } from './node-networks.ts';
 import {
   allowDecryptingSecret,
@@ -54,7 +58,7 @@ import {
   shareDatabaseKey,
 } from './own-resources.ts';
 import { checkOwnVpcs, placeFunctions, placeRestoreTests } from './own-vpc.ts';
-import { isChain, isPlainObject, merge } from './prop-values.ts';
+import { getRequestedProbe, isChain, isPlainObject, merge } from './prop-values.ts';
 import { parseDocumentWithTokens } from './tokens.ts';
 
 /** Only `fromConfigFile` gives it: the file from which the paths in `settings` start. */
@@ -103,7 +107,9 @@ export class Ledgerhold extends Construct implements IConnectable {
     const stacks = readNodeStacks(stack, written?.nodes);
     assertKnownProps(written);
     assertUsableEarlierKeys(written);
-    const props = importRetainedKeys(this, applyAdoptedVault(this, written));
+    const adopted = importRetainedKeys(this, applyAdoptedVault(this, written));
+    const protection = new Defaults(this, adopted, written.adoptedVault !== undefined);
+    const { props } = protection;
     const { testRestoreStack: tests } = props;
     if (tests !== undefined && !Stack.isStack(tests))
       throw new PropsInvalid('`testRestoreStack` is not a Stack', 'Give the construct, not its name.');
@@ -114,9 +120,9 @@ export class Ledgerhold extends Construct implements IConnectable {
     const placeNode: Parameters<typeof toConfigDocument>[2] = (node) => {
       const vpc = networks.place(node);
       const other = isChain(node) ? undefined : stacks.get(node.name);
-      const probe = isChain(node) ? undefined : networks.placeProbe(node);
+      const probe = isChain(node) ? undefined : networks.placeProbe(node, protection.findProbe(node.name));
       const ofArchive = isChain(node) ? undefined : networks.placeArchive(node);
-      networks.connectCluster(node);
+      networks.connectCluster(node, probe);
       const group = other && { stackGroup: other.node.addr.slice(0, 40) };
       return {
         ...(vpc && { vpc }),
@@ -128,6 +134,7 @@ export class Ledgerhold extends Construct implements IConnectable {
     const vpcs = { functions: placeFunctions(this, props), tests: placeRestoreTests(this, props) };
     const { document, secrets, logins, databases } = toConfigDocument(this, props, placeNode, vpcs);
     const { bucket, encryptionKey, signingKey, alarmTopic, pagerTopic } = props;
+    const machines = listMachineGrants(props);
     const services = props.nodes.flatMap(listServiceConstructs);
     const given = [bucket, encryptionKey, signingKey, alarmTopic, pagerTopic, ...secrets, ...databases, ...services];
     assertUsableResources(props, databases);
@@ -148,13 +155,17 @@ export class Ledgerhold extends Construct implements IConnectable {
       ecs: buildEcsPermissions(this, parsed.restoreTokens(parsed.config.nodes)),
       hasEks: hasEksNode(parsed.config.nodes),
       hasWorkflow: parsed.config.aws?.recoveryWorkflow === true,
-      logins,
+      logins: logins.union(new Set(machines.flatMap((each) => each.secrets))),
       databases: listGrantedDatabases(parsed.restoreTokens(getCaptureSources(parsed.config)), databases),
       used: [
         ...given,
+        ...machines.map(({ role }) => role),
         props.vpc,
         props.testRestoreVpc,
-        ...props.nodes.flatMap((node) => [node.vpc, isChain(node) ? undefined : node.probe?.vpc]),
+        ...props.nodes.flatMap((node) => [
+          node.vpc,
+          isChain(node) ? undefined : (protection.findProbe(node.name) ?? getRequestedProbe(node))?.vpc,
+        ]),
       ],
     };
     markIfCrowded(stack, document, parsed.config.nodes.length);
@@ -165,6 +176,7 @@ export class Ledgerhold extends Construct implements IConnectable {
           : [stacks.get(findArchiveSource(parsed.config, node)?.name ?? node) ?? this, getStackName(network, kind)],
       restoreTokens: parsed.restoreTokens,
       own: props,
+      decidedByProps: protection.decisions,
       grants,
       document: pinGroups(omitGenesisPaths(document, props), parsed.config),
     });
@@ -184,6 +196,7 @@ export class Ledgerhold extends Construct implements IConnectable {
       inheritPermissionsBoundary(secondStack, watch.watchdog.role);
     }
     addRemarks(this, [...listRemarks(), ...listIdlePropRemarks(written, parsed.config)]);
+    addRemarks(this, protection.listRemarks(parsed.config));
     this.bucket = storage.bucket as IBucket;
     this.encryptionKey = storage.envelopeKey;
     this.signingKey = storage.signingKey;
@@ -192,9 +205,10 @@ export class Ledgerhold extends Construct implements IConnectable {
     this.messageTopic = watch.messageTopic as ITopic;
     this.connections = networks.connections;
     const parts = scopes.flatMap(({ node }) => node.children).filter((each) => !foreign.has(each));
-    const ofNodes = listRestoreLogins(parsed.config.nodes, parsed.restoreTokens, logins, secrets);
+    const ofNodes = listRestoreLogins(parsed.config.nodes, parsed.restoreTokens, grants.logins, secrets);
     const watchdogArn = watch.watchdog.lambda.functionArn;
     this.#grants = { ...grants, ...ofNodes, parts, secondVault: second, watchdogArn };
+    grantMachines(storage, machines, this.#grants);
     for (const part of parts) addNetworkTags(part, network);
     const created = parts.flatMap(({ node }) => node.findAll());
     this.alarms = created.filter((each) => each instanceof Alarm);
@@ -240,6 +254,7 @@ export class Ledgerhold extends Construct implements IConnectable {
    */
   grantRestore(grantee: IGrantable): Grant {
     const grant = grantOperator(grantee, this.#storage, 'restore', this.#grants);
+    if (this.#config.nodes.some(isMachineNode)) allowClosingBackups(grantee, this.#storage);
     const { secondVault } = this.#grants;
     if (secondVault) admitRestorer(grantee, this.#storage, this.secondVaultStack as SecondVaultStack, secondVault);
     return grant;
@@ -288,7 +303,7 @@ function readNodeStacks(own: Stack, nodes: LedgerholdProps['nodes']): ReadonlyMa
   for (const [name, stack] of stacks)
     if (!Stack.isStack(stack))
       throw new PropsInvalid(`the \`stack\` of ${name} is not a Stack`, 'Give the construct, not its name.');
-  const first = nodes.find((node) => !isChain(node))?.name ?? '';
+  const first = nodes.find((node) => !isChain(node) && node.machine === undefined)?.name ?? '';
   if (stacks.has(first))
     throw new PropsInvalid(`${first} is the first node, so it shares a stack with the vault`, 'Leave out its `stack`.');
   return stacks;

@@ -1,5 +1,6 @@
 /** What becomes of each prop of the construct. The compiler asks for a row for every prop of these interfaces. */
 
+import type { IRole } from 'aws-cdk-lib/aws-iam';
 import type { ISecret } from 'aws-cdk-lib/aws-secretsmanager';
 import { parseEncryption } from '#core/storage/server-side-encryption.ts';
 import { toDeploymentConfig } from '../operator/ecs-deployment.ts';
@@ -21,10 +22,12 @@ import { isSecret } from './prop-values.ts';
 export type Row<Value, Props> = {
   /** The prop must be a plain object. */
   readonly isObject?: true;
-  /** The prop is refused without `testRestoreEvery`. */
+  /** `true` and `false` may stand for the object. */
+  readonly isSwitch?: true;
+  /** The prop turns the restore tests on, and is refused with `testRestoreEvery: false`. */
   readonly needsTests?: true;
   /** The rows of the prop's own fields. Their keys start at `key`. */
-  readonly fields?: PropTable<Value>;
+  readonly fields?: PropTable<Exclude<Value, boolean>>;
 } & (
   | { readonly key: null }
   | {
@@ -74,7 +77,8 @@ export const NETWORK_PROPS: PropTable<LedgerholdProps> = {
   recipients: { key: 'encryption.recipients' },
   secondVault: { key: 'secondVault', isObject: true, fields: SECOND_VAULT },
   earlierKeys: { key: 'signing.earlier', convert: (keys) => (keys.length === 0 ? undefined : keys) },
-  testRestoreEvery: { key: 'aws.drills.every' },
+  // `chooseDefaults` has replaced `true`, and a missing value.
+  testRestoreEvery: { key: 'aws.drills.every', convert: (every) => (every === false ? undefined : every) },
   testRestoreOldestEvery: { key: 'aws.drills.oldestEvery', needsTests: true },
   testRestoreInFargate: { key: 'aws.drills.fargate', needsTests: true },
   testRestoreVpc: { ...RESOURCE, needsTests: true },
@@ -120,10 +124,19 @@ export const NODE_PROPS: PropTable<NodeProps> = {
   retention: RETENTION,
   archive: { key: 'archive', isObject: true, fields: ARCHIVE },
   identities: { key: 'identities', convert: toIdentities },
+  machine: { key: 'machine.role', convert: toRoleName },
+  folder: { key: 'folder' },
+  acceptLoss: { key: 'acceptLoss' },
+  blockchain: { key: 'blockchain' },
+  rpc: { key: 'rpc' },
+  rpcUser: { key: 'auth.user' },
+  rpcPassword: { key: 'auth.password' },
+  walletFolder: { key: 'walletFolder' },
+  walletPassphrase: { key: 'walletPassphrase' },
   // `Components` converts them, and collects their databases.
   components: { key: null, isObject: true },
   // `NodeNetworks` places it.
-  probe: { key: null, isObject: true, fields: VPC },
+  probe: { key: null, isObject: true, isSwitch: true, fields: VPC },
 };
 
 export const CHAIN_PROPS: PropTable<ChainProps> = {
@@ -145,6 +158,17 @@ function toRetention({ historyForever, ...rules }: RetentionProps): Settings {
   if (rules.history !== undefined)
     throw new PropsInvalid('a `retention` has both `history` and `historyForever`', 'Give only one of them.');
   return { ...rules, history: 'forever' };
+}
+
+function toRoleName(role: IRole, { name, stack }: NodeProps): string {
+  if (typeof role.roleName !== 'string')
+    throw new PropsInvalid(
+      `the \`machine\` of ${name} is not an \`iam.IRole\``,
+      'Import a name with `Role.fromRoleName`.',
+    );
+  if (stack !== undefined)
+    throw new PropsInvalid(`${name} has a \`machine\`, so its alarms stay with the vault`, 'Leave out its `stack`.');
+  return role.roleName;
 }
 
 function toSecretArns(secrets: readonly ISecret[], { name }: ChainProps): string[] {

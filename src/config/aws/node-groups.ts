@@ -28,7 +28,8 @@ const MAX_NODE_RESOURCES = 350;
 const estimateStackResourceCount = (group: NodeGroup, nodes: Config['nodes']): number =>
   group.nodes.reduce((sum, { run }) => sum + 10 + 2 * run.components.length, 0) +
   6 * Object.keys(group.fargate).length +
-  4 * group.probes.length +
+  // Counting the default probes would move deployed nodes to another group.
+  4 * group.probes.filter(({ isAutomatic }) => isAutomatic !== true).length +
   5 * omitArchives(nodes).filter(({ name, deployment }) => deployment?.eks && name in group.captures).length;
 
 /**
@@ -45,6 +46,8 @@ export function groupNodesIntoStacks(config: Config): readonly NodeGroup[] {
   const groups: NodeGroup[] = [];
   for (const node of getBackupNodes(config)) {
     const { node: name } = node.run;
+    if (configured.get(name)?.machine !== undefined) continue;
+
     const fargate = tasks[name] === undefined ? {} : { [name]: tasks[name] };
     const alone = {
       nodes: [node],

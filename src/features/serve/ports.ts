@@ -1,5 +1,6 @@
 import { listChainCompanionNodes } from '#config/chain/payloads.ts';
 import { readSecret, SecretMissing } from '#config/secrets.ts';
+import { isMachineNode } from '#config/sections/machines.ts';
 import { listSecretsToRead } from '#config/sets/needed-secrets.ts';
 import { pause } from '#local/timers.ts';
 import { type RestartReport, restartStoppedNodesOrWarn } from '../backup/halted-nodes.ts';
@@ -22,6 +23,7 @@ import { readBackServedNode } from './jobs/read-back.ts';
 import { createRepair } from './jobs/repair.ts';
 import { createRestoreTests } from './jobs/restore-tests.ts';
 import { createRetiredNodeCare } from './jobs/retired.ts';
+import { toMachinePorts } from './machine.ts';
 import type { ServePorts } from './scheduler/ports.ts';
 import type { ServedNode } from './slots/node-schedule.ts';
 import { listServedNodes } from './slots/served-nodes.ts';
@@ -62,6 +64,7 @@ export async function prepareServe(base: Context, recordFailure?: FailureRecorde
     ctx,
     ...(recordFailure && { recordFailure }),
   });
+  const isMachine = ctx.config.nodes.some(isMachineNode);
   const renewDueLocks = createLockRenewal(ctx);
   const ports: ServePorts = {
     steps,
@@ -79,7 +82,7 @@ export async function prepareServe(base: Context, recordFailure?: FailureRecorde
       [
         await renewDueLocks(signal),
         await tests.run(node, signal),
-        await readBackServedNode(ctx, node, signal, recordFailure),
+        !isMachine && (await readBackServedNode(ctx, node, signal, recordFailure)),
       ].includes(true),
     retired: createRetiredNodeCare(ctx, recordFailure),
     audit: createAuditJob(ctx, recordFailure),
@@ -94,7 +97,7 @@ export async function prepareServe(base: Context, recordFailure?: FailureRecorde
     ...(ctx.config.nodes.some(hasLightningReplica) && { checkSeconds: 60 }),
     ...createDeadMansSwitchPorts(ctx),
   };
-  return { nodes, ports };
+  return { nodes, ports: isMachine ? toMachinePorts(ctx, ports, recordFailure) : ports };
 }
 
 /** Creates the assessment of the served nodes. The private payloads of a chain count as part of it. */

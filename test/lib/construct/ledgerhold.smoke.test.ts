@@ -96,7 +96,7 @@ describe('the database probe', () => {
       databaseName: 'ledger',
     });
     const node = { name: 'one', protocol: 'canton', components: { participant }, probe: {}, ...changes(vpc, stack) };
-    const backup = new Ledgerhold(stack, 'Backup', { network: 'acme', nodes: [node] });
+    const backup = new Ledgerhold(stack, 'Backup', { network: 'acme', nodes: [node], testRestoreEvery: false });
     backup.grantRestore(new Role(stack, 'OnCall', { assumedBy: new AccountRootPrincipal() }));
     return { stack, vpc };
   }
@@ -122,12 +122,6 @@ describe('the database probe', () => {
     Annotations.fromStack(stack).hasNoWarning('*', Match.stringLikeRegexp('probe'));
   });
 
-  test('without `probe` nothing gets access to a database, and the synthesis says what is not checked', () => {
-    const { stack } = createProbedStack(() => ({ probe: undefined as never }));
-    expect(JSON.stringify(readResources(stack))).not.toMatch(/_Probe_|SecurityGroupIngress/);
-    Annotations.fromStack(stack).hasInfo('*', Match.stringLikeRegexp('do not detect an emptied database'));
-  });
-
   test('subnets without a route to the APIs are refused, for the probe and for the step that invokes it', () => {
     const { stack } = createProbedStack((vpc) => ({ vpc }));
     for (const missing of ['rds, secretsmanager', 'lambda'])
@@ -146,7 +140,7 @@ describe('the database probe', () => {
     ['no credentials', (vpc, stack) => ({ ...createNode(stack), probe: { vpc } }), /probe needs credentials/],
     ['no VPC', (_, stack) => createNode(stack), /the probe of one has no `ec2.IVpc`/],
     ['a misspelled prop', () => ({ probe: { subnets: [] } as never }), /probe.subnets` is not a prop/],
-    ['the wrong type', () => ({ probe: true as never }), /probe` has the wrong type/],
+    ['the wrong type', () => ({ probe: 'yes' as never }), /probe` has the wrong type/],
   ])('a probe with %s is refused', (_, changes, message) => {
     expect(() => createProbedStack(changes)).toThrow(message);
   });
