@@ -36,6 +36,7 @@ const HOST = {
   canSetAside: true,
   free: 100,
   files: [] as object[],
+  obstacles: '',
   log: '',
 };
 let host = HOST;
@@ -51,6 +52,7 @@ mockSource('aws/snapshots/open', {
 await replaceExports('io/postgres/wal/server-shell', {
   openServerShell: () => async (script: string) => {
     host.log += script;
+    if (script.includes('all.stop')) return host.obstacles;
     return script === 'id -u' ? host.user : host.folder;
   },
   readServerFiles: async () => new Map(),
@@ -61,7 +63,7 @@ await replaceExports('io/postgres/wal/set-aside', {
   setAside: async () => void (host.log += 'set aside'),
 });
 await replaceExports('io/postgres/wal/data-folder', {
-  readServerLayout: async () => ({ bytes: 100, tablespaces: [] }),
+  readServerLayout: async () => ({ bytes: 100, data: '/data', links: [], tablespaces: [] }),
   findPgCtl: async () => 'pg_ctl',
   readFreeBytes: async () => host.free,
   writeConfigFiles: async () => {},
@@ -303,6 +305,7 @@ describe('a server that pgBackRest restores', () => {
       [{ canSetAside: false }, 'cannot rename'],
       [{ free: 99 }, 'NoRoomToRestore'],
       [{ files: [{ path: '/server.key' }] }, 'KeptSettingMissing'],
+      [{ obstacles: 'pgBackRest is stopped\0' }, 'would fail after the stop: pgBackRest is stopped'],
     ];
     expect(await prepareServer(planned, withHost({}))).toBeUndefined();
     for (const [change, text] of cases)
