@@ -215,6 +215,7 @@ const toCheckedNode = ({
   identities,
   mutedCounterparties,
   hasKeySecrets,
+  hasMachine,
 }: WatchedNode): CheckedNode => ({
   mutedCounterparties,
   hasKeySecrets,
@@ -226,6 +227,7 @@ const toCheckedNode = ({
     timeZone,
     at,
     isOnAws: true,
+    hasMachine,
     ...(chain && { chain: node }),
   },
   secrets: { credentials, identities },

@@ -15,6 +15,9 @@ export function listWatchedMachines(config: Config): WatchedMachine[] {
   return config.nodes.filter(isMachineNode).flatMap((node) => {
     const hasReplica = getSetLedger(node.protocol).getReplicationFolder?.(node) !== undefined;
     const alone = getBackupNodes(config).filter(({ run }) => run.node === node.name);
-    return toEnabledWatchedNodes(alone, {}, config.timeZone).map((watched) => ({ watched, hasReplica }));
+    return toEnabledWatchedNodes(alone, {}, config.timeZone).map((watched) => ({
+      watched: { ...watched, hasMachine: true as const },
+      hasReplica,
+    }));
   });
 }

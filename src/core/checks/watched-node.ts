@@ -22,6 +22,8 @@ export const WatchedNode = z.strictObject({
   hasKeysInDump: z.literal(true).optional(),
   /** Each backup of this chain stores validators' keys from Secrets Manager. */
   hasKeySecrets: z.literal(true).optional(),
+  /** `serve` on the node's own machine starts the runs, and not EventBridge. */
+  hasMachine: z.literal(true).optional(),
   mutedCounterparties: z.array(z.string()).optional(),
   /** How the node's databases in RDS must replicate, as far as the config declares it. */
   replication: z

@@ -30,10 +30,12 @@ async function inspectScheduler(node: CheckedNode, inspector: ScheduleReader) {
   const isTimeOfDayKnown = node.schedule !== undefined || chain !== undefined;
   const at = isTimeOfDayKnown ? schedule.at : inferTimeOfDay(await inspector.readBackups(node));
   const times = createSchedule(everySeconds, timeZone, at);
-  const due = isOnAws && chain === undefined ? findLastCronStart(everySeconds, timeZone, now, at) : times.last(now);
+  const isEventBridge = isOnAws && schedule.hasMachine !== true;
+  const due =
+    isEventBridge && chain === undefined ? findLastCronStart(everySeconds, timeZone, now, at) : times.last(now);
   const { slot = '', lease, slots = [] } = (await inspector.readAttempt(node)) ?? {};
   // `serve` starts a node's next run only when the last one has ended.
-  const isBusy = !isOnAws && lease?.state === 'held' && isLeaseValid(lease, now);
+  const isBusy = !isEventBridge && lease?.state === 'held' && isLeaseValid(lease, now);
   const isNew = isOnAws && slot === '' && (await inspector.readBackups(node)).newest === undefined;
   const deployedAt = isNew ? (schedule.since ?? (await inspector.readDeploymentTime?.())) : undefined;
   const isBeforeDeployment = deployedAt !== undefined && due < deployedAt && !isInFuture(deployedAt, now);
@@ -111,7 +113,10 @@ export const scheduleCheck = {
 
     const isLate = silenceSeconds > MAX_SILENCE_SECONDS;
     if (isLate && schedule.isOnAws) {
-      const remedy = 'Check that the stack is deployed, and its schedule enabled.';
+      const remedy =
+        schedule.hasMachine === true
+          ? 'Check that `serve` runs on the node’s machine, and read its log.'
+          : 'Check that the stack is deployed, and its schedule enabled.';
       return [{ ...toWarnFinding('SCHEDULER_SILENT', missed, remedy), alarm: 'SCHEDULE_SILENT' }];
     }
     // No alarm, because a timer may start backups at other times. RPO_EXCEEDED follows if it does not.

@@ -172,6 +172,39 @@ describe('one watchdog run', () => {
     expect([await silence(begun), await silence(new WatchedVault())]).toEqual([0, 12_600]);
   });
 
+  describe('a node that its machine backs up', () => {
+    const measure = async (vault: WatchedVault, time: string, more: object = {}) => {
+      const nodes = [WatchedNode.parse({ ...watched('toy-1'), hasMachine: true, ...more })];
+      const { values, log, ports } = fixture(vault);
+      const clock = { now: () => new Date(time) };
+      await run({ network, snapshots: false, ofNetwork: true, nodes, keys: [] }, { ...ports, clock });
+      return { silence: values.get('ScheduleSilence toy-1'), log: log.join('\n') };
+    };
+
+    test('is due by elapsed time when the clocks change, as `serve` counts', async () => {
+      const vault = new WatchedVault();
+      // Midnight. EventBridge would start the next run at 02:00 UTC, and `serve` does at 03:00.
+      await seal(vault, 'toy-1', '2026-03-28T23:00:00Z');
+      const at = async (time: string) =>
+        (await measure(vault, `2026-03-29T${time}Z`, { timeZone: 'Europe/Zurich' })).silence;
+      expect([await at('02:30'), await at('03:30')]).toEqual([0, 1800]);
+    });
+
+    test('misses no run while its last one goes on', async () => {
+      const vault = new WatchedVault();
+      await createToySteps({ vault, keys, now: () => new Date('2026-11-01T12:19Z') }, buildToyRun(SLOT)).claim();
+      expect((await measure(vault, '2026-11-01T12:20Z')).silence).toBe(0);
+    });
+
+    test('has no schedule in the stack to check', async () => {
+      const vault = new WatchedVault();
+      await seal(vault, 'toy-1', SLOT);
+      const { silence, log } = await measure(vault, '2026-11-01T12:20Z');
+      expect(silence).toBe(1200);
+      expect(log).toContain('`serve` runs on the node’s machine');
+    });
+  });
+
   test('the monitoring Lambda still checks the other nodes if one cannot be read', async () => {
     const vault = new WatchedVault();
     for (const node of ['toy-1', 'toy-2', 'toy-3']) await seal(vault, node, SLOT);

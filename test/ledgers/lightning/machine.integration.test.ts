@@ -167,6 +167,11 @@ test('`serve` with another role names the roles of the machines', async () => {
   });
 });
 
+test('the watchdog is told that a machine starts the runs', () => {
+  const schedule = deployment.resources.find(({ path, type }) => /Watchdog/.test(path) && type.endsWith('::Schedule'));
+  expect(JSON.stringify(schedule?.properties)).toContain('hasMachine');
+});
+
 test('a machine’s node adds at most 15 resources', () => {
   const count = (hasCafe: boolean) => listResources(defineApp({}, { [UNBUNDLED]: true }, hasCafe)).length;
   expect(count(true) - count(false)).toBeLessThanOrEqual(15);
