@@ -25,7 +25,10 @@ export async function narrowToOwnNodes(ctx: Context): Promise<Context> {
   if (own.length > 0) {
     const { emails, pager: _, ...receivers } = config.notify ?? {};
     const notify = receivers.smtp === undefined ? receivers : { ...receivers, emails };
-    return { ...ctx, config: { ...config, nodes: own, notify, secondVault: undefined, members: undefined } };
+    const withoutCopies = { ...config, secondVault: undefined, members: undefined };
+    // The checks read the config through `findConfig`.
+    const checked = { ...(ctx.findConfig() ?? ctx), config: withoutCopies };
+    return { ...ctx, config: { ...withoutCopies, nodes: own, notify }, findConfig: () => checked };
   }
 
   const others = config.nodes.filter((node) => !isMachineNode(node));

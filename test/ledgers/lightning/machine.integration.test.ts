@@ -69,7 +69,9 @@ beforeAll(async () => {
   cloudWatch.on(PutMetricDataCommand).resolves({});
 
   const { recipient } = await generateAgeIdentity();
-  deployment = await deploy(defineApp({ recipients: [recipient], retention: { keepLast: 1 } }), {
+  const secondVault = { bucket: 'acme-second', account: '222222222222', region: 'eu-west-1' };
+  const settings = { aws: { reports: { every: 'day' } } };
+  deployment = await deploy(defineApp({ recipients: [recipient], retention: { keepLast: 1 }, secondVault, settings }), {
     rds: [],
     secrets: {},
     members: {},
@@ -153,10 +155,20 @@ test('the role that restores can decrypt the backup without the recipient’s ke
 
 test('the stack reads back, prunes and watches the node', async () => {
   // The older backup stays until the newer one was read.
-  for (const part of [/ReadBack/, /Retention/, /Watchdog/])
+  for (const part of [/Backup\/SecondVault\//, /ReadBack/, /Retention/, /Watchdog/])
     await deployment.fireSchedules(new Date().toISOString(), (path) => part.test(path));
   expect(deployment.state.log).toMatch(/"node":"shop".*"RpoAge"|"RpoAge".*"node":"shop"/);
   expect([...listObjects().keys()]).toContain('acme/sets/shop/tombstones/00000001.json');
+  expect(await deployment.listDenials()).toEqual([]);
+});
+
+test('the second vault and the report cover the node', async () => {
+  await deployment.fireSchedules(new Date().toISOString(), (path) => path.includes('/Reports/'));
+  const copied = [...deployment.aws.buckets.getStore('acme-second').objects.keys()];
+  expect(copied).toContainEqual(expect.stringContaining('sets/shop/manifests/00000002.json'));
+
+  const [, report] = [...listObjects()].find(([key]) => /\/reports\/.*\.json$/.test(key)) ?? [];
+  expect(String(report?.body)).toContain('reads of shop in the second vault');
   expect(await deployment.listDenials()).toEqual([]);
 });
 
