@@ -106,7 +106,9 @@ export async function startWatchdogFixture(nodes: readonly WatchedNode[] = [crea
   /** Those of the raised alarms, by their names in CloudWatch, that no message has named after three runs. */
   const listWithoutMessage = async (raised: readonly string[]): Promise<string[]> => {
     for (const _ of [2, 3]) await turn();
-    const named = messages.flatMap(({ text }) => /^Alarm: (.*) \(/m.exec(text)?.[1]?.split(', ') ?? []);
+    // The problems of one run share a message.
+    const lines = messages.flatMap(({ text }) => [...text.matchAll(/^Alarm: (.*) \(/gm)]);
+    const named = lines.flatMap(([, names = '']) => names.split(', '));
     // CHECK_FAILED stands for those that CloudWatch does not have.
     const kinds = named.map((name) => (awsAlarms.some((each) => each === name) ? name : 'CHECK_FAILED'));
     return raised.filter((name) => !kinds.includes(parseAlarmKind(name)));
