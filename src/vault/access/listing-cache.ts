@@ -22,11 +22,11 @@ const READ_REGISTER_PREFIX = /^evidence\/[^/]+\.reads\/$/;
 
 export function createListingCache(vault: Vault): ListingCache {
   const documents: Documents = new Map();
-  let listings = new Set<Listing>();
+  const listings = new Set<Listing>();
   let reader = vault;
 
   const beginPass = (): Vault => {
-    listings = new Set(listings.values().filter(({ prefix }) => READ_REGISTER_PREFIX.test(prefix)));
+    for (const each of listings) if (!READ_REGISTER_PREFIX.test(each.prefix)) listings.delete(each);
     const { list, lookUp, stat } = shareListings(vault, listings);
 
     const getIfChanged: Vault['get'] = async (key, limit) => {
@@ -51,7 +51,7 @@ export function createListingCache(vault: Vault): ListingCache {
     },
     forgetDocuments: () => {
       documents.clear();
-      listings = new Set();
+      listings.clear();
     },
   };
 }

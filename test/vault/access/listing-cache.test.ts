@@ -1,4 +1,5 @@
-import { expect, test } from '@jest/globals';
+import { expect, jest, test } from '@jest/globals';
+import { VaultUnavailable } from '#core/vault.ts';
 import { createListingCache, readInOnePass } from '#vault/access/listing-cache.ts';
 import { CountingVault } from '../../fakes/counting-vault.ts';
 
@@ -45,4 +46,22 @@ test('a single pass reads a document once, and the next sees that it has changed
   expect(await stored.count(readTwice)).toBe(2);
   stored.objects.set('a/1', Buffer.from('rot'));
   expect(await readTwice()).toBe('rot');
+});
+
+test('a listing of the read register that fails only in the next pass is repeated', async () => {
+  const stored = new CountingVault();
+  stored.overwrite('evidence/first.reads/1', Buffer.from('{}'));
+  const outage = Promise.withResolvers<never>();
+  jest.spyOn(stored, 'list').mockReturnValueOnce({ [Symbol.asyncIterator]: () => ({ next: () => outage.promise }) });
+  const { vault, runPass } = createListingCache(stored);
+  const listRegister = () => Array.fromAsync(vault.list('evidence/first.reads/'));
+
+  // As when the check's time limit ends first.
+  const [hanging] = await runPass(async () => [listRegister()]);
+  await runPass(async () => {
+    outage.reject(new VaultUnavailable('no answer', 'Wait.'));
+    await expect(hanging).rejects.toThrow('no answer');
+  });
+
+  expect(await runPass(listRegister)).toHaveLength(1);
 });
