@@ -94,7 +94,7 @@ export interface DumpOptions extends ToolOptions {
 
 /** What the attempts of one dump know about its ranges. */
 interface RangeState {
-  /** Whether the current attempt reads by ranges. */
+  /** Whether the current attempt reads by ranges, or has kept its `pg_dump` waiting for them. */
   isInUse: boolean;
   /** Why they have failed. All later attempts use one connection. */
   failure?: string;
@@ -248,7 +248,7 @@ async function storePgDumpOutput(
     const measured = measureWaits(archive, waits, () => onChunk?.(waits, readSeconds() - startedAt));
     const artifact = await options.store(streamVerifiedDump(measured, snapshot, options, notes), maxBytesPerSecond);
 
-    if (couldUseMore && !ranges.isInUse && isLimitedByConnection(waits.waitedSeconds, readSeconds() - startedAt))
+    if (couldUseMore && readers === undefined && isLimitedByConnection(waits.waitedSeconds, readSeconds() - startedAt))
       Object.assign(notes, { limitedBy: 'connection' } satisfies DumpJobNotes);
     return artifact;
   };
@@ -262,6 +262,8 @@ async function storePgDumpOutput(
     const startRanges = async (count: number): Promise<StartedDump> => {
       const started = await switchToRanges(first, { ...request, jobs: count });
       if (started.obstacle !== undefined) Object.assign(notes, buildUnusedJobsNote(started.obstacle, options));
+      // Without `jobs`, the server's `tcp_user_timeout` may have dropped the first `pg_dump` meanwhile.
+      ranges.isInUse = jobs === undefined;
       return started;
     };
 

@@ -77,15 +77,35 @@ describeWithPostgres('a dump without `dumpJobs`', () => {
     expect(rates).toHaveLength(1);
   });
 
+  /** Returns the URL of a new role that has room only for a snapshot and one `pg_dump`. */
+  async function createScarceLogin(username: string): Promise<string> {
+    await node.query(`CREATE ROLE ${username} LOGIN CONNECTION LIMIT 2 IN ROLE pg_read_all_data`);
+    await node.query(`ALTER ROLE ${username} PASSWORD ${node.escapeLiteral(new URL(url).password || 'none')}`);
+    return Object.assign(new URL(url), { username }).href;
+  }
+
   test('continues with its first `pg_dump` if the server refuses a further connection', async () => {
-    await node.query('CREATE ROLE scarce LOGIN CONNECTION LIMIT 2 IN ROLE pg_read_all_data');
-    await node.query(`ALTER ROLE scarce PASSWORD ${node.escapeLiteral(new URL(url).password || 'none')}`);
-    const scarce = Object.assign(new URL(url), { username: 'scarce' }).href;
     const { rates, options } = simulateSlowConnection();
-    const { notes } = await compareWithPgDump(server, { url: scarce }, options);
+    const { notes } = await compareWithPgDump(server, { url: await createScarceLogin('scarce') }, options);
 
     expect(rates).toHaveLength(1);
     expect(notes).toMatchObject({ suggestedJobsUnused: expect.stringContaining('too many connections') });
+  });
+
+  test('starts again if the server drops the `pg_dump` that has waited for a refused connection', async () => {
+    const { rates, options } = simulateSlowConnection();
+    // As `tcp_user_timeout` does.
+    const drop = `SELECT pg_terminate_backend(pid, 5000) FROM pg_stat_activity
+      WHERE usename = 'dropped' AND query LIKE 'COPY public.events %'`;
+    async function* delay(dump: AsyncIterable<Uint8Array>, rate?: number): AsyncGenerator<Uint8Array, void> {
+      for await (const piece of options.delay(dump, rate)) {
+        if (rates.length === 1) await node.query(drop);
+        yield piece;
+      }
+    }
+    await compareWithPgDump(server, { url: await createScarceLogin('dropped') }, { ...options, delay });
+
+    expect(rates).toEqual([undefined, undefined]);
   });
 
   test.each([
