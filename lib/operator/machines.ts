@@ -16,8 +16,8 @@ export interface MachineGrant {
 }
 
 /**
- * What a machine adds to the vault. KMS cannot limit what it signs, so it may store no record that makes the stack
- * delete, release or accept anything: no tombstone, hold, restore or config.
+ * What a machine adds to the vault. KMS cannot limit what it signs, so it may store no tombstone, hold,
+ * restore or config. Its manifests still count for retention, so only locks and the second vault outlast false ones.
  */
 const listOwnPatterns = (node: string): string[] => [
   ...['runs', 'pieces', 'manifests'].map((folder) => `sets/${node}/${folder}/*`),
