@@ -7,8 +7,9 @@ import { createPrivateCacheFolder, findQuickCommand } from '#cli/fast-start.ts';
 test.each([
   ['list --json', 'list'],
   ['--json -c other.yaml status', 'status'],
-  ['--config list backup', undefined],
-  ['--config -c backup list', undefined],
+  ['--config list backup', 'backup'],
+  ['--config -c backup list', 'backup'],
+  ['--config backup verify', undefined],
   ['members list', undefined],
   ['', undefined],
 ])('the bundle for `%s` is that of %s', (line, command) => {
