@@ -244,7 +244,7 @@ describeWithPostgres('the database probe', () => {
 const refuseWith = (name: string) => () => Promise.reject(Object.assign(new Error('refused'), { name }));
 
 test.each([
-  ['may not be invoked', 600, refuseWith('AccessDeniedException'), /grantRestore/],
+  ['may not be invoked', 600, refuseWith('AccessDeniedException'), /grantRead/],
   ['is not deployed', 600, refuseWith('ResourceNotFoundException'), /Deploy/],
   ['stays inactive', 0.01, refuseWith('ResourceNotReadyException'), /its log/],
   ['crashes', 600, async () => ({ Payload: Buffer.from('{"errorMessage":"Task timed out"}') }), /its log/],
