@@ -44,7 +44,8 @@ export async function readStackConfig(name: string): Promise<StackConfig> {
           ),
   };
   const describe = async () => {
-    place = await describeClientPlace(client);
+    // oxlint-disable-next-line ledgerhold/no-dropped-failure -- the request fails for the same cause, and reports it
+    place = await describeClientPlace(client).catch(() => '');
     return client.send(new DescribeStacksCommand({ StackName: name }));
   };
   const { Stacks: [stack] = [] } = await callAws(rules, describe).finally(() => client.destroy());
