@@ -23,7 +23,12 @@ export const PARTS: Readonly<Record<string, readonly string[]>> = {
     'test/acceptance/pgbackrest',
     'test/acceptance/validator-year',
   ],
-  postgres: ['test/acceptance/postgres-versions', 'test/acceptance/standard-tools', 'test/io/postgres/'],
+  postgres: [
+    'test/acceptance/postgres-versions',
+    'test/docs/warm-database',
+    'test/acceptance/standard-tools',
+    'test/io/postgres/',
+  ],
   canton: [
     'test/acceptance/canton',
     'test/acceptance/causal-order',
