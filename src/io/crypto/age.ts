@@ -1,4 +1,5 @@
 import { hkdfSync, randomBytes } from 'node:crypto';
+import { buffer } from 'node:stream/consumers';
 import {
   Decrypter,
   Encrypter,
@@ -125,7 +126,8 @@ async function createHeaderAndFileKey(
       return [];
     },
   });
-  const empty = await encrypter.encrypt(new Uint8Array(0));
+  // Given bytes instead of a stream, the library would load Node's HTTP client to collect its output.
+  const empty = await buffer(await encrypter.encrypt(ReadableStream.from<Uint8Array>([])));
   if (captured.fileKey === undefined) throw new TypeError('age-encryption did not show the file key to a recipient');
   return { header: empty.subarray(0, -EMPTY_PAYLOAD_BYTES), fileKey: captured.fileKey };
 }

@@ -4,7 +4,10 @@ import { ignoreMissing, translateDiskErrors } from './disk-errors.ts';
 
 /** The disk of `path`, which need not exist yet, in bytes. `free` is for this user. Rejects with `VaultUnavailable`. */
 export async function readDiskSpace(path: string): Promise<{ readonly free: number; readonly size: number }> {
-  const { bavail, blocks, bsize } = await translateDiskErrors(path, statfs(await findNearestExistingPath(path)));
+  // A backup calls this for each block, when the path exists.
+  const { bavail, blocks, bsize } =
+    (await ignoreMissing(path, statfs(path))) ??
+    (await translateDiskErrors(path, statfs(await findNearestExistingPath(path))));
   return { free: bavail * bsize, size: blocks * bsize };
 }
 
