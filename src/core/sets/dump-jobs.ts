@@ -77,13 +77,6 @@ export interface DumpJobNotes {
   readonly limitedBy?: string;
 }
 
-/** Shorter waits say nothing about a connection's speed. */
-const MIN_WAIT_SECONDS = 3;
-
-/** Whether more connections could at least halve a dump's time. In the rest of it, the dump was compressed, throttled or stored. */
-export const isLimitedByConnection = (waitedSeconds: number, totalSeconds: number): boolean =>
-  waitedSeconds >= Math.max(MIN_WAIT_SECONDS, totalSeconds / 2);
-
 /** Warns of each dump in a manifest's facts that could not use `dumpJobs`. */
 export const listUnusedDumpJobs = (facts: Readonly<Record<string, string>>): string[] =>
   Object.entries(facts).flatMap(([name, why]) => {

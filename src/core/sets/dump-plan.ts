@@ -22,7 +22,8 @@ const MIN_SECONDS_TO_JUDGE = 5;
 const MIN_SECONDS_TO_ADD_JOBS = 60;
 
 /** If the server shares overloaded cores with the dump, the dump waits for about half of its time, and gains nothing. */
-const MIN_WAIT_SHARE_TO_ADD_JOBS = 3 / 4;
+export const isLimitedByConnection = (waitedSeconds: number, seconds: number): boolean =>
+  waitedSeconds >= (3 / 4) * Math.max(seconds, MIN_SECONDS_TO_JUDGE);
 
 /** A smaller gain over one connection may be noise, and does not repay the load on the node. */
 const MIN_SPEEDUP = 1.25;
@@ -41,12 +42,12 @@ export function watchOneConnection(expectedBytes: number): (waits: Waits, second
   return ({ bytes, waitedSeconds }, seconds) => {
     if (jobs > 1 || seconds < Math.max(MIN_SECONDS_TO_JUDGE, 2 * last.seconds)) return undefined;
     const bytesPerSecond = (bytes - last.bytes) / (seconds - last.seconds);
-    const waitShare = (waitedSeconds - last.waitedSeconds) / (seconds - last.seconds);
+    const isLimited = isLimitedByConnection(waitedSeconds - last.waitedSeconds, seconds - last.seconds);
     last = { bytes, waitedSeconds, seconds };
 
     // Starting again loses the work so far.
     const hasFarToGo = (expectedBytes - bytes) / bytesPerSecond >= Math.max(MIN_SECONDS_TO_ADD_JOBS, 4 * seconds);
-    if (hasFarToGo && waitShare >= MIN_WAIT_SHARE_TO_ADD_JOBS) jobs = countJobsAtSpeed(bytesPerSecond);
+    if (hasFarToGo && isLimited) jobs = countJobsAtSpeed(bytesPerSecond);
     return jobs === 1 ? undefined : { jobs, bytesPerSecond, bytes };
   };
 }

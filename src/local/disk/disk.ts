@@ -4,11 +4,9 @@ import { ignoreMissing, translateDiskErrors } from './disk-errors.ts';
 
 /** The disk of `path`, which need not exist yet, in bytes. `free` is for this user. Rejects with `VaultUnavailable`. */
 export async function readDiskSpace(path: string): Promise<{ readonly free: number; readonly size: number }> {
-  // A backup calls this for each block, when the path exists.
-  const { bavail, blocks, bsize } =
-    (await ignoreMissing(path, statfs(path))) ??
-    (await translateDiskErrors(path, statfs(await findNearestExistingPath(path))));
-  return { free: bavail * bsize, size: blocks * bsize };
+  const disk = await ignoreMissing(path, statfs(path));
+  if (disk === undefined) return readDiskSpace(dirname(resolve(path)));
+  return { free: disk.bavail * disk.bsize, size: disk.blocks * disk.bsize };
 }
 
 export const readFreeBytes = async (path: string): Promise<number> => (await readDiskSpace(path)).free;

@@ -1,18 +1,5 @@
 import { expect, test } from '@jest/globals';
-import {
-  countAffordableJobs,
-  findConnectionShortage,
-  isLimitedByConnection,
-  listUnusedDumpJobs,
-} from '#core/sets/dump-jobs.ts';
-
-test.each([
-  [600, 1000, true],
-  [400, 1000, false],
-  [2, 2, false],
-])('a dump that waits %i of %i seconds is limited by its connection: %s', (waited, total, isLimited) => {
-  expect(isLimitedByConnection(waited, total)).toBe(isLimited);
-});
+import { countAffordableJobs, findConnectionShortage, listUnusedDumpJobs } from '#core/sets/dump-jobs.ts';
 
 test.each([
   ['server', 9, 3, undefined, undefined],

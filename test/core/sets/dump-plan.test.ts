@@ -1,7 +1,15 @@
 import { expect, test } from '@jest/globals';
-import { watchOneConnection, watchReaders } from '#core/sets/dump-plan.ts';
+import { isLimitedByConnection, watchOneConnection, watchReaders } from '#core/sets/dump-plan.ts';
 
 const MB = 1e6;
+
+test.each([
+  [800, 1000, true],
+  [600, 1000, false],
+  [2, 2, false],
+])('a dump that waits %i of %i seconds is limited by its connection: %s', (waited, total, isLimited) => {
+  expect(isLimitedByConnection(waited, total)).toBe(isLimited);
+});
 
 /** Plays ten minutes of a dump, second by second. Returns the second and the number of connections of each choice. */
 function playOneConnection(getSpeed: (second: number) => number, { megabytes = 100_000, waitShare = 1 } = {}) {

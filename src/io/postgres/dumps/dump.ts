@@ -5,11 +5,16 @@ import type { Clock, Progress, ReadPositions } from '#core/ports.ts';
 import {
   type ConcurrentDumps,
   type DumpJobNotes,
-  isLimitedByConnection,
   MIN_RANGED_TABLE_BYTES,
   MIN_RANGED_TABLE_MULTIPLE,
 } from '#core/sets/dump-jobs.ts';
-import { MAX_DEFAULT_BYTES_PER_SECOND, type Waits, watchOneConnection, watchReaders } from '#core/sets/dump-plan.ts';
+import {
+  isLimitedByConnection,
+  MAX_DEFAULT_BYTES_PER_SECOND,
+  type Waits,
+  watchOneConnection,
+  watchReaders,
+} from '#core/sets/dump-plan.ts';
 import { type Artifact, type Captured, CaptureFailed } from '#core/sets/receipts.ts';
 import { escapeInvisible } from '#core/text/printable.ts';
 import { type Connection, type PostgresSource, parseConnection } from '../connection.ts';

@@ -254,7 +254,7 @@ describeWithPostgres('a dump by ranges', () => {
 
   test('is advised after a slow connection, but not after a slow vault', async () => {
     const tools = await createTools({
-      pg_dump: '"$REAL" "$@" | { dd bs=65536 count=100 iflag=fullblock; sleep 6; cat; }; exit',
+      pg_dump: '"$REAL" "$@" | { dd bs=65536 count=100 iflag=fullblock; sleep 15; cat; }; exit',
     });
     const slowConnection = await dumpByRanges({ url, tools }, { jobs: 1 });
     expect(slowConnection.notes).toMatchObject({ limitedBy: 'connection' });
