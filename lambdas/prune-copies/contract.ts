@@ -1,5 +1,6 @@
 import * as z from 'zod';
 import type { Config } from '#config/schema.ts';
+import { MachineSchedules } from '#core/retention/machine-schedule.ts';
 import { findLongestSetAgeHours, getDeployedPruningWindows } from '#core/retention/node-settings.ts';
 import { PruningWindows } from '#core/sets/pruning-windows.ts';
 import { RetentionPolicy } from '#core/sets/retention-policy.ts';
@@ -15,6 +16,7 @@ export const CopyRetention = z.object({
   pruningWindows: PruningWindows.optional(),
   /** The longest `maxSetAge` of the config. */
   longestSetAgeHours: z.number().optional(),
+  machines: MachineSchedules.optional(),
 });
 export type CopyRetention = z.infer<typeof CopyRetention>;
 

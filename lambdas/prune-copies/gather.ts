@@ -10,6 +10,7 @@ import { listData } from '#core/kinds/kinds.ts';
 import { parseSetSeq, toInstant } from '#core/names.ts';
 import type { Journal } from '#core/ports.ts';
 import { getIfChecked } from '#core/restore/faults.ts';
+import { findMachineSchedule, type MachineSchedules } from '#core/retention/machine-schedule.ts';
 import { RELEASE_DELAY_DAYS, RELEASE_RECEIVED } from '#core/sets/hold.ts';
 import type { Manifest } from '#core/sets/manifest.ts';
 import { listIdentities } from '#core/sets/node-identities.ts';
@@ -27,6 +28,7 @@ import type { GatheredNode } from '#vault/retention/decide.ts';
 import { describeBackup } from '#vault/retention/describe.ts';
 import { findChosenByRestore, HELD_ANYWAY, restateFacts } from '#vault/retention/gather.ts';
 import { readDataTime, readStandstills } from '#vault/retention/receipts.ts';
+import { addReceivedSlots } from '#vault/retention/received.ts';
 import { type Catalogue, openCatalogue } from '#vault/sets/catalogue.ts';
 import { readHoldStatements } from '#vault/sets/hold-statements.ts';
 import { isRestoreHold, readHolders, readPlainHolds } from '#vault/sets/holds.ts';
@@ -41,6 +43,7 @@ export interface CopiesRequest {
   readonly now: Date;
   readonly journal: Journal;
   readonly settings: RetentionSettings;
+  readonly machines?: MachineSchedules | undefined;
   /** What `selectCopiesByPolicy` says about a backup under some settings, among the copies of all nodes. */
   findAmongAllCopies(settings: RetentionSettings, backup: string): PolicyReason | undefined;
 }
@@ -66,7 +69,9 @@ export async function gatherCopies(
   const described = await mapConcurrent(bySeq, async ([seq, own]) =>
     describeCopy(seq, own, (await readManifest(vault, node, seq))?.value, { evidence, role: 'second', now }),
   );
-  const backups = await addRecords(node, described, catalogue, request);
+  const machine = findMachineSchedule(request.machines, node);
+  const dated = await addReceivedSlots(described, { vault, node, now, machine });
+  const backups = await addRecords(node, dated, catalogue, request);
 
   const usable = sortNewestFirst(backups.filter(isUsable)).flatMap(({ manifest }) => manifest ?? []);
   const withSelection = <B extends Backup>(all: readonly B[], under: RetentionSettings): B[] =>

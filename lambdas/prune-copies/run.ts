@@ -60,13 +60,14 @@ export async function run(_: InputOf<typeof pruneCopies>, ports: PruneCopiesPort
 
   const now = clock.now();
   const settings = getSettings(policy);
+  const { machines } = policy;
   const logs = openAccountSettingsLogs(vault);
   const pass = await preparePass({
     trigger: 'schedule',
     settings,
     logs,
     now,
-    decide: (waits) => decideNodes(nodes, all, { vault, now, journal, settings, ...waits }, attempt),
+    decide: (waits) => decideNodes(nodes, all, { vault, now, journal, settings, machines, ...waits }, attempt),
     summarize: (decided) => ({ nodes: decided, isComplete: errors.length === 0 }),
   });
 

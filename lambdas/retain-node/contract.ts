@@ -3,6 +3,7 @@ import type { Config } from '#config/schema.ts';
 import { KmsUnavailable } from '#core/aws/kms.ts';
 import { NodeName, Sha256 } from '#core/names.ts';
 import { CopyName } from '#core/restore/database-copy.ts';
+import { MachineSchedules } from '#core/retention/machine-schedule.ts';
 import {
   findLongestSetAgeHours,
   getDeployedPruningWindows,
@@ -30,6 +31,7 @@ export const RetainPolicy = z.strictObject({
   pruningWindows: PruningWindows.optional(),
   /** The longest `maxSetAge` of the config. */
   longestSetAgeHours: z.number().optional(),
+  machines: MachineSchedules.optional(),
   /** Fingerprints of earlier signing keys: `signing.earlier` of the config. Sets of unknown keys are kept. */
   earlierKeys: z.array(Sha256).optional(),
 });

@@ -4,6 +4,7 @@ import { catchLedgerholdError } from '#core/errors.ts';
 import { NetworkName, type NodeName } from '#core/names.ts';
 import type { Gauges } from '#core/ports.ts';
 import type { CopyJanitor } from '#core/restore/database-copy.ts';
+import { findMachineSchedule } from '#core/retention/machine-schedule.ts';
 import { getDeployedAgeLimitHours } from '#core/retention/standstill.ts';
 import type { SnapshotJanitor } from '#core/snapshots/janitor.ts';
 import type { InputOf, OutputOf } from '#core/step.ts';
@@ -116,6 +117,7 @@ async function buildRequest(node: string, ports: RetainNodePorts): Promise<Reten
     maxGapHours: (protocol) => lookupProtocol(protocol).restore.maxAgeDays * 24,
     maxSetAgeHours: getDeployedAgeLimitHours(policy.longestSetAgeHours),
     pruningWindows: policy.pruningWindows,
+    machine: findMachineSchedule(policy.machines, node),
     second: second && { keep: second.keep, findAddress: async () => ({ url: second.url }) },
   };
 }

@@ -7,6 +7,7 @@ import { getRegionIfUsedInNames } from '#config/aws/named-region.ts';
 import { findCopyQuotaOverruns } from '#config/aws/problems.ts';
 import { decideRefusals } from '#config/aws/recovery-mark.ts';
 import { getSecondFunctionNeeds } from '#config/aws/vpc-needs.ts';
+import { getMachineSchedules } from '#config/aws/watched-machines.ts';
 import { isChainNode } from '#config/order.ts';
 import type { Config } from '#config/schema.ts';
 import { getInitialChainSettings, getIntervalSeconds } from '#config/sets/every.ts';
@@ -172,7 +173,7 @@ export class SecondVaultStack extends NetworkStack {
     const policy = selectCopyRetention(config);
     if (policy === undefined) return;
 
-    const retention = new PruneCopies(this, vault, policy);
+    const retention = new PruneCopies(this, vault, { ...policy, machines: getMachineSchedules(config) });
     retention.notifyBeforeExpiry(network, part, topics);
     new Alarms(this, 'Alarms', { network, topics, nodes: [], retain: retention.lambda, part });
   }

@@ -26,7 +26,14 @@ export class ReadBack extends Construct {
       settings,
       grant: (role) => {
         // It puts back missing files, but can write no manifest.
-        const writeOnce = ['evidence/*', 'keys/*', 'sets/*/runs/*', 'chain/*.rlp*', `${AUDITS_PREFIX}first/*`];
+        const writeOnce = [
+          'evidence/*',
+          'keys/*',
+          'sets/*/runs/*',
+          'sets/*/pieces/*',
+          'chain/*.rlp*',
+          `${AUDITS_PREFIX}first/*`,
+        ];
         const read = [...READ_BACK_READER.patterns, ...DOCUMENTS, 'reports/*'];
         storage.grant(role, { read, writeOnce });
         const objects = [...DOCUMENTS, 'chain/*', 'reports/*'].map((pattern) => `${storage.network}/${pattern}`);

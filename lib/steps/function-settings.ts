@@ -1,6 +1,7 @@
 /** The route from the config to a function's bundle. No construct on the way names a setting. */
 
 import type { Construct } from 'constructs';
+import { getMachineSchedules } from '#config/aws/watched-machines.ts';
 import type { Config } from '#config/schema.ts';
 import { readBack, selectReadBackSettings } from '#lambdas/read-back/contract.ts';
 import { retainNode, selectRetainPolicy } from '#lambdas/retain-node/contract.ts';
@@ -14,7 +15,7 @@ const CONTEXT_KEY = 'ledgerhold:function-settings';
 /** The settings of the functions of `LedgerBackup`. */
 export const selectFunctionSettings = (config: Config): FunctionSettings => ({
   [startCapture.name]: selectCaptureSettings(config),
-  [retainNode.name]: selectRetainPolicy(config),
+  [retainNode.name]: { ...selectRetainPolicy(config), machines: getMachineSchedules(config) },
   [readBack.name]: selectReadBackSettings(config),
 });
 

@@ -186,7 +186,7 @@ export class Storage extends Construct {
     this.#allowInOwnAccount(role, {
       because: 'It removes artifacts of expired sets and interrupted runs. The bucket refuses to delete receipts.',
       actions: ['s3:DeleteObject'],
-      resources: this.#buildObjectArns(['sets/*/runs/*']),
+      resources: this.#buildObjectArns(['sets/*/runs/*', 'sets/*/pieces/*']),
     });
     this.#allowInOwnAccount(role, {
       because: 'It finds the uploads that interrupted writers left behind.',

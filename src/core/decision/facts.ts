@@ -83,6 +83,12 @@ export interface Backup {
   /** Its restore test has failed, or it shares pgBackRest data with a backup that has failed or is damaged. */
   readonly isSuspect?: boolean;
 
+  // Only for a node that a stack's machine backs up, or did.
+  /** The last time of the node's schedule before the store received its manifest. ISO 8601, UTC. */
+  readonly receivedInSlot?: string | undefined;
+  /** It arrived while the machine could write. */
+  readonly isOfMachine?: boolean;
+
   // Only in the second account.
   /** Its snapshot copies and files, with the times that AWS reports. */
   readonly copies?: readonly BackupCopy[];

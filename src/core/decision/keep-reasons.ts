@@ -51,6 +51,7 @@ const TEXTS = {
   // Clocks.
   'after-pause': () => 'for a week after a long pause, in case the clock is ahead',
   'in-future': () => 'dated in the future',
+  'machine-schedule': () => 'a machine’s backups expire no faster than its schedule replaces them',
 
   // Holds.
   pinned: ({ takenFor }: { takenFor?: Reason }) =>

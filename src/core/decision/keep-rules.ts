@@ -28,6 +28,7 @@ import {
   keepUntilNewerIsRead,
 } from './rules/last-good.ts';
 import { keepGapClosers, keepHistory, keepUntilReplacementIsRead } from './rules/ledger.ts';
+import { keepBeforeIdentityChange, keepByReceivedSlot } from './rules/machine.ts';
 import {
   keepBeforeStandstill,
   keepFutureDated,
@@ -82,7 +83,7 @@ export const KEEP_RULES = {
 
   gaps: { keepGapClosers },
 
-  byReceipts: { keepByDataTime, keepBeforeStandstill },
+  byReceipts: { keepByDataTime, keepBeforeStandstill, keepByReceivedSlot },
 
   waiting: { keepUntilReplacementIsRead },
 
@@ -102,6 +103,7 @@ export const KEEP_RULES = {
     keepNewestTested,
     keepEarlierRecipients,
     keepEarlierIdentities,
+    keepBeforeIdentityChange,
     keepAllWhileUnreadable,
     keepUntilNewerIsWhole,
     keepRepairable,

@@ -7,6 +7,7 @@ import type { EarlierEffect } from '../decision/long-term.ts';
 import { RetentionSettings } from '../decision/settings.ts';
 import { Instant, toInstant } from '../names.ts';
 import { extendPolicy, judgeWeek, type LongRules, type VaultState } from '../sets/retention-state.ts';
+import { MachineSchedule } from './machine-schedule.ts';
 
 /** Settings that no longer decide alone, but may still keep backups. */
 const EarlierSettings = z.strictObject({
@@ -35,6 +36,8 @@ export const SettingsRecord = z.strictObject({
   earlier: z.array(EarlierSettings),
   /** The backups that stay only because they have no copy. */
   awaitingCopy: z.array(z.int()),
+  /** Only for a node that a stack's machine backs up, or did. */
+  machine: MachineSchedule.optional(),
 });
 export type SettingsRecord = z.infer<typeof SettingsRecord>;
 

@@ -119,7 +119,7 @@ async function judgeWeeks(state: RetentionLog, announced: readonly EarlierRules[
 }
 
 /** What a pass has decided. */
-export interface DecidedChanges extends Changes {
+export interface DecidedChanges extends Changes, Pick<SettingsRecord, 'machine'> {
   readonly today: RetentionSettings;
   /** For each entry of `earlier`. */
   readonly effects: readonly NodeEffects[];
@@ -131,7 +131,7 @@ export const NO_CHANGES = { earlier: [], announced: [], effects: [], isComplete:
 
 /** Call it before anything is deleted. The record comes first: a notification that is then missing is made again. */
 export async function recordSettings(logs: SettingsLogs, decided: DecidedChanges, now: Date): Promise<void> {
-  const { today, isComplete, awaitingCopy } = decided;
+  const { today, isComplete, awaitingCopy, machine } = decided;
   const entries = decided.earlier.flatMap((before, index): Entry[] => {
     const effects = decided.effects[index] ?? new Map();
     const entry = advanceEarlierSettings(before, effects, { now, isComplete });
@@ -143,7 +143,7 @@ export async function recordSettings(logs: SettingsLogs, decided: DecidedChanges
     ...entry,
     announcedIn: notifications.find(({ at }) => at === entry.announcedAt)?.record,
   }));
-  const isRecorded = await writeRecord(logs, { settings: today, earlier, awaitingCopy: [...awaitingCopy] });
+  const isRecorded = await writeRecord(logs, { settings: today, earlier, awaitingCopy: [...awaitingCopy], machine });
   const remembered = isRecorded ? entries : entries.map((each) => announceIfEndangered(each, now));
 
   await updateVaultState(logs.state, logs.role, (state, n) => ({

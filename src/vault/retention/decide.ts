@@ -20,6 +20,7 @@ import {
 } from '#core/decision/settings.ts';
 import { isDamaged, type Kept } from '#core/decision/view.ts';
 import type { Instant } from '#core/names.ts';
+import type { MachineSchedule } from '#core/retention/machine-schedule.ts';
 import type { EarlierSettings } from '#core/retention/settings-record.ts';
 import { keepsAll } from '#core/sets/retention-policy.ts';
 import { memoizeFirstCall } from '#io/async/memoize.ts';
@@ -45,6 +46,8 @@ export interface Waits {
   readonly isImmediate?: boolean | undefined;
   /** Lowered when the disk is full. Default: `MAX_AWAITING_COPY`. */
   readonly maxAwaitingCopy?: number | undefined;
+  /** Given if a machine of a stack backs up the node, or did. */
+  readonly machine?: MachineSchedule | undefined;
 }
 
 export interface ChangeEffect extends EarlierEffect {

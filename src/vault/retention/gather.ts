@@ -32,6 +32,7 @@ import type { LiveSet } from './candidates.ts';
 import type { GatheredNode, Waits } from './decide.ts';
 import { describeBackup } from './describe.ts';
 import { readDataTime, readStandstills } from './receipts.ts';
+import { addReceivedSlots } from './received.ts';
 
 /** With `inspected`, damaged sets expire too, as far as the safeguards allow. */
 export interface RetentionRequest
@@ -190,7 +191,7 @@ async function gatherFacts(
   const hadOwnPolicy = all.at(-1)?.facts[OWN_RETENTION_FACT] !== undefined;
   return {
     place: role === 'first' ? 'first-vault' : 'second-vault',
-    backups: await gatherBackups(request, inventory, live),
+    backups: await addReceivedSlots(await gatherBackups(request, inventory, live), request),
     policy,
     calendar: createCalendar(timeZone),
     now,

@@ -79,12 +79,12 @@ export async function prepareNodePass(
   for (const vault of [given.vault, given.firstVault ?? given.vault]) assertNotCached(vault);
 
   const request = await withTrust(given);
-  const { network, node, trust, now } = request;
+  const { network, node, trust, now, machine } = request;
   const { vault, firstVault, signer, plan = planRetention, onUnrecorded } = ports;
   const logs = openSettingsLogs(vault, firstVault, node, { network, signer, trust });
 
   const decide = (waits: Waits): Promise<ReadPlan> => plan({ ...request, ...waits });
-  const pass = await preparePass({ trigger, settings, logs, now, decide, summarize, onUnrecorded });
+  const pass = await preparePass({ trigger, settings, machine, logs, now, decide, summarize, onUnrecorded });
 
   return {
     plan: pass.plan,

@@ -5,6 +5,7 @@
 
 import type { RetentionSettings } from '#core/decision/settings.ts';
 import { LedgerholdError } from '#core/errors.ts';
+import { advanceMachineSchedule, type MachineSchedule } from '#core/retention/machine-schedule.ts';
 import type { NodeEffects } from '#core/retention/settings-record.ts';
 import { NO_CHANGES, omitFinishedWeeks, readChanges, recordSettings, type SettingsLogs } from '../policy/settings.ts';
 import type { NodeDecision, Waits } from './decide.ts';
@@ -26,6 +27,8 @@ export interface DecidedNodes {
 export interface PassRequest<Plan> {
   readonly trigger: Trigger;
   readonly settings: RetentionSettings;
+  /** By the stack's config. Default: by the record. */
+  readonly machine?: MachineSchedule | undefined;
   readonly logs: SettingsLogs;
   readonly now: Date;
   /** Gathers the facts, and asks `decideNode` for each node. */
@@ -45,7 +48,8 @@ export async function preparePass<Plan>(request: PassRequest<Plan>): Promise<Pas
   const { trigger, settings: today, logs, now } = request;
   const found = await readChanges(logs, today, now);
   const changes = trigger === 'schedule' ? await omitFinishedWeeks(logs, found, now) : found;
-  const plan = await request.decide({ earlier: changes.earlier, isImmediate: trigger === 'person' });
+  const machine = advanceMachineSchedule((await logs.record.read()).machine, request.machine, now);
+  const plan = await request.decide({ earlier: changes.earlier, isImmediate: trigger === 'person', machine });
 
   const record = async (): Promise<void> => {
     const { nodes, isComplete } = request.summarize(plan);
@@ -55,10 +59,10 @@ export async function preparePass<Plan>(request: PassRequest<Plan>): Promise<Pas
     const awaitingCopy = [...nodes.values()].flatMap((node) => node.awaitingCopy);
     if (trigger === 'schedule') {
       const effects = changes.earlier.map((_, index) => collectEffects(nodes, index));
-      return recordSettings(logs, { ...changes, today, effects, isComplete, awaitingCopy }, now);
+      return recordSettings(logs, { ...changes, today, effects, isComplete, awaitingCopy, machine }, now);
     }
 
-    await recordSettings(logs, { ...NO_CHANGES, today, awaitingCopy }, now).catch((error: unknown) => {
+    await recordSettings(logs, { ...NO_CHANGES, today, awaitingCopy, machine }, now).catch((error: unknown) => {
       if (!(error instanceof LedgerholdError) || request.onUnrecorded === undefined) throw error;
       request.onUnrecorded(error);
     });

@@ -61,7 +61,9 @@ export async function expireSet(
   let bytes = 0;
   const gone: string[] = [];
   const busy: string[] = [];
-  for (const { key, size } of removed) {
+  const { node, slot, fence } = stored.manifest.value;
+  // Whoever may sign a node's manifests could otherwise name the files of any other backup.
+  for (const { key, size } of removed.filter((each) => each.key.startsWith(getAttemptPrefix(node, slot, fence)))) {
     const snapshot = snapshots.get(key);
     const removal = snapshot === undefined ? 'gone' : await removeSnapshot(snapshot, ports);
     if (snapshot !== undefined && removal === 'removed') gone.push(snapshot.id);

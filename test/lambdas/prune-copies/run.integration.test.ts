@@ -6,6 +6,7 @@ import { createSnapshotJanitor } from '#aws/snapshots/janitor.ts';
 import { buildCopyTags, type CopyOrder, getTaggedArrival } from '#core/copies/copies.ts';
 import type { CopyStore } from '#core/copies/copy-retention.ts';
 import { NodeName } from '#core/names.ts';
+import type { MachineSchedules } from '#core/retention/machine-schedule.ts';
 import { CopyDrillRecord } from '#core/sets/drill.ts';
 import { RELEASE_RECEIVED } from '#core/sets/hold.ts';
 import type { Reason } from '#core/sets/manifest.ts';
@@ -74,6 +75,7 @@ const prune = (
   network = 'toy-net',
   pruningWindows = {},
   store: Partial<CopyStore> = {},
+  machines?: MachineSchedules,
 ) =>
   pruneCopies(
     {},
@@ -82,7 +84,7 @@ const prune = (
       vault: fixture.second,
       janitor: fixture.second,
       copies: { ...createCopyStore(fixture.there.client({ maxAttempts: 1 }), network), ...store },
-      policy: { keep, timeZone: 'UTC', pruningWindows },
+      policy: { keep, timeZone: 'UTC', pruningWindows, machines },
       fetchChosenAt: async () => deployedAt,
       clock: fixture,
       journal: { note: (event) => void noted.push(event), failure: () => {} },
@@ -107,6 +109,20 @@ describe('retention in the second account', () => {
     await liveDays('pre-upgrade', 'manual', 'manual', 'manual', 'manual');
     await prune({ keepLast: 1 }, 'toy-net', { 'toy-1': 60 });
     expect(listCopiedBackups()).toEqual(['toy-1/1', 'toy-1/3', 'toy-1/5']);
+  });
+
+  test('a machine’s backups of one slot count as one', async () => {
+    await liveDays('manual', 'manual');
+    for (const _ of [3, 4]) {
+      await takeBackup();
+      fixture.pass(60);
+    }
+    await copyAll();
+    fixture.pass(DAY);
+
+    const machines = [{ node: 'toy-1', schedule: { everySeconds: DAY, timeZone: 'UTC' } }];
+    await prune({ keepLast: 2 }, 'toy-net', {}, {}, machines);
+    expect(listCopiedBackups()).toEqual(['toy-1/2', 'toy-1/3', 'toy-1/4']);
   });
 
   test('off-site retention deletes the copies of expired backups, and nothing else', async () => {

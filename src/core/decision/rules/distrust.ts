@@ -1,4 +1,4 @@
-/** What the second account keeps by its own observations. Elsewhere a backup has no `copies`, and these keep nothing. */
+/** What the second account keeps by its own observations. Elsewhere a backup has no `copies`. */
 
 import { type BackupCopy, MIN_COPY_AGE_SECONDS } from '../../copies/copy-retention.ts';
 import { toInstant } from '../../names.ts';
@@ -31,17 +31,18 @@ export const keepWithoutManifest: KeepRule = ({ undamaged }) => {
 export const keepForEachDatabase: KeepRule = ({ undamaged }) =>
   undamaged.flatMap((backup) => (backup.keptAmongAllCopies ? keepOne(backup, backup.keptAmongAllCopies) : []));
 
-/** The first account can forge dates and recoveries, so `history` is also applied by the time of arrival, without them. */
+/** The first account and a machine can forge dates, so `history` is also applied by the time of arrival, without recoveries. */
 export const keepHistoryByArrival: KeepRule = (view) => {
   if (view.history.cover === undefined) return [];
 
   const backups = view.backups.flatMap((backup): Backup[] => {
-    const { ledger, copies = [] } = backup;
+    const { ledger, copies = [], receivedInSlot } = backup;
     // The first account can tag a snapshot with any backup and any arrival, but S3 dates the files.
     const copy = copies.find(({ kind }) => kind === 'files') ?? copies[0];
-    if (ledger === undefined || copy === undefined) return [];
+    const arrival = receivedInSlot ?? copy?.copiedAt;
+    if (ledger === undefined || arrival === undefined) return [];
 
-    const manifest = { ...ledger.manifest, sealedAt: toInstant(copy.copiedAt) };
+    const manifest = { ...ledger.manifest, sealedAt: toInstant(new Date(arrival)) };
     return [{ ...backup, ledger: { ...ledger, manifest } }];
   });
 
