@@ -16,10 +16,14 @@ export const EXTRA_FACT = 'extra';
 export const isExtraBackup = ({ facts }: Pick<Manifest, 'facts'>): boolean => EXTRA_FACT in facts;
 
 /** An extra backup would have taken the place of one with more data. */
-export const NodeNotContinued = defineError('NodeNotContinued', 'refused', (node: string, what: string) => [
-  `no extra backup was stored, because ${node} does not continue its newest backup: ${what}`,
-  `If it has lost data, run \`ledgerhold restore run --node ${node}\`. If the config names the wrong database, correct it. Afterwards, or if this state is intended, run \`ledgerhold backup --node ${node}\`.`,
-]);
+export const NodeNotContinued = defineError(
+  'NodeNotContinued',
+  'refused',
+  (node: string, what: string, by?: 'machine') => [
+    `no ${by === undefined ? 'extra ' : ''}backup was stored, because ${node} does not continue its newest backup: ${what}`,
+    `If it has lost data, run \`ledgerhold restore run --node ${node}\`. If the config names the wrong database, correct it. Afterwards, or if this state is intended, run \`ledgerhold backup --node ${node}\`${by === undefined ? '' : ' on its machine, with a role that has `grantRestore`'}.`,
+  ],
+);
 
 /** The database may be empty, or merely changed by an upgrade. */
 export const IdentityUnread = defineError('IdentityUnread', 'refused', (node: string, component: string) => [

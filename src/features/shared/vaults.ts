@@ -9,9 +9,9 @@ import { assertFolderStillMounted, openStore as openFolderStore, recordFolderMou
 import type { Store, StoreOpener, StoreSources } from '#stores/kind.ts';
 import { ADDRESS_FORMS, getBucketSettings, getVaultKind, VAULT_KINDS, withBucketSettings } from '#stores/kinds.ts';
 import { VaultReadOnly, viewVaultAsOf, viewVaultReadOnly } from '#vault/access/as-of.ts';
-import { forwardVault } from '#vault/access/forward.ts';
 import { assertVaultFilled } from '#vault/catch-up/fill-log.ts';
 import { FORMAT_KEY } from '#vault/layout/layout.ts';
+import { viewVaultOfMachines } from '#vault/sets/machine-view.ts';
 import type { LoadedConfig } from './config.ts';
 import { resolveUserPath } from './system/paths.ts';
 import { UsageError } from './usage-error.ts';
@@ -41,13 +41,6 @@ export function isSelfHosted(location: VaultLocation, config: Config): boolean {
 const isWrittenByMachines = (location: VaultLocation, config: Config | undefined): boolean =>
   location === config?.vault && config.nodes.some(isMachineNode);
 
-/** A machine may not write below `keys/`. The stack has stored its key there, so nothing needs to be written. */
-const withoutRepeatedKeys = (vault: Vault): Vault => ({
-  ...forwardVault(vault),
-  putOnce: async (key, ...rest) =>
-    key.startsWith('keys/') && (await vault.stat(key)) !== undefined ? false : vault.putOnce(key, ...rest),
-});
-
 /** Loads the code of a bucket only if it is needed. Makes no request. */
 export async function openStore(location: VaultLocation, sources: VaultSources): Promise<Store> {
   if (location.folder !== undefined) return openFolderStore(location.folder, toStoreSources(sources));
@@ -62,7 +55,7 @@ export async function openStore(location: VaultLocation, sources: VaultSources):
     locksByDefault: config === undefined ? isOwnVault : isOfMachines || isSelfHosted(location, config),
     warn: (message) => sources.report?.({ type: 'warning', message }),
   });
-  return isOfMachines ? { ...store, vault: withoutRepeatedKeys(store.vault) } : store;
+  return isOfMachines ? { ...store, vault: viewVaultOfMachines(store.vault) } : store;
 }
 
 /** Opens a vault. Makes no calls, so it does not show if the vault can be reached. */
