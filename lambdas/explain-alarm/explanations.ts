@@ -37,6 +37,12 @@ const CHECK_SCHEDULE =
   'Fix the error, or enable the schedule. `aws cloudformation detect-stack-drift` finds a changed role.';
 const RETRIED_HOURLY = 'Fix the error. It is tried again every hour.';
 
+const OF_MACHINE = {
+  otherwise: 'The log of `serve` on that machine names it.',
+  remedy: 'Run `ledgerhold status` there, with the machine’s role, and follow its remedy.',
+  lookBackHours: 0,
+};
+
 const getDrillWorkflow = (network: string, parts: readonly string[]): string =>
   parts.includes('Fargate') ? getDrillTaskMachineName(network) : getDrillMachineName(network);
 
@@ -131,6 +137,11 @@ export const IN_FIRST_ACCOUNT: Explanations = {
     otherwise: 'It is down, `ledgerhold serve` does not run there, or it cannot reach AWS. Its log has any error.',
     remedy: 'Start the machine and `serve`. If it is lost, recover the node on another one.',
     lookBackHours: 0,
+  },
+  MACHINE_ALARM: { ...OF_MACHINE, effect: 'The node’s machine has raised an alarm that pages.' },
+  MACHINE_WARNING: {
+    ...OF_MACHINE,
+    effect: 'The node’s machine has raised an alarm that needs a person within a day.',
   },
   REPLICA_FAILING: {
     effect: 'The node’s machine reports that its replica does not answer, or lacks the newest changes.',

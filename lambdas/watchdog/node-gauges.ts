@@ -2,7 +2,7 @@ import { type AwsAlarm, RPO_FACTOR } from '#core/alarms/alarms.ts';
 import type { GaugeName } from '#core/alarms/gauges.ts';
 import type { HealthFinding } from '#core/checks/findings.ts';
 import { isAlarmWaiting, isOutage } from '#core/checks/results.ts';
-import type { WatchedNode } from '#core/checks/watched-node.ts';
+import { checksIdentities, type WatchedNode } from '#core/checks/watched-node.ts';
 import type { Gauges } from '#core/ports.ts';
 import { isLeaseValid } from '#core/sets/slot.ts';
 import { getAgeSeconds } from '#core/time/age.ts';
@@ -28,12 +28,8 @@ const COUNTED_ALARMS = {
   CHAIN_HALTED: 'ChainHalts',
 } as const satisfies Partial<Record<AwsAlarm, GaugeName>>;
 
-function listCountedAlarms({
-  chain,
-  credentials,
-  identities,
-  hasKeysInDump,
-}: WatchedNode): (keyof typeof COUNTED_ALARMS)[] {
+function listCountedAlarms(watched: WatchedNode): (keyof typeof COUNTED_ALARMS)[] {
+  const { chain, credentials, identities } = watched;
   return [
     'RUN_FAILED',
     'ORDER_VIOLATED',
@@ -42,7 +38,7 @@ function listCountedAlarms({
     ...(chain === undefined
       ? (['NODE_WENT_BACK'] as const)
       : (['CONSENSUS_STALLED', 'BLOCKS_REPLACED', 'CHAIN_HALTED'] as const)),
-    ...(identities === undefined && !hasKeysInDump ? [] : (['IDENTITIES_MISSING'] as const)),
+    ...(checksIdentities(watched) ? (['IDENTITIES_MISSING'] as const) : []),
     ...(identities === undefined && credentials.length === 0 ? [] : (['IDENTITY_UNREADABLE'] as const)),
   ];
 }

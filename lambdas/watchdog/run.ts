@@ -25,6 +25,7 @@ import { runCheckJob } from '#vault/checks/run.ts';
 import { addWaits, createWaitPorts, type WaitPorts } from '#vault/checks/waits.ts';
 import { resolveTrustedKeys, type Trust } from '#vault/logs/trust.ts';
 import type { watchdog } from './contract.ts';
+import { readFirstSight, standInForMachine } from './machines.ts';
 import { createMeasurer, type Measurer, toMeasuredFinding, toUnmeasuredFinding } from './measurer.ts';
 import {
   emitBackupAge,
@@ -74,7 +75,18 @@ async function watch(
   const { vault, clock, gauges, journal } = ports;
   const measurer = createMeasurer(journal);
   const setup = createStackSetup(input.stack ?? getStackName(network, { group: 1 }), network);
-  const checked = new Map(nodes.map((watched) => [watched, toCheckedNode(watched)]));
+  const toEntry = async (watched: WatchedNode) => {
+    const { node, hasMachine } = watched;
+    let since: Date | undefined;
+    if (hasMachine)
+      await measurer.tryMeasure(
+        'MachineChecks',
+        { node },
+        async () => void (since = await readFirstSight(vault, node)),
+      );
+    return [watched, toCheckedNode(watched, since)] as const;
+  };
+  const checked = new Map(await mapConcurrent(nodes, toEntry, NODE_CONCURRENCY));
   const readTrust = memoizeFirstCall<Trust>(async () =>
     resolveTrustedKeys(vault, [await ports.publicKeyPem(), ...(input.earlierKeys ?? [])]),
   );
@@ -167,7 +179,7 @@ function observeProblems(
   const alarm = isSilent ? 'WATCHDOG_SILENT' : 'CHECK_FAILED';
   const isExplainedByKey = isBlind && !isSilent;
   const unmeasured = failures
-    .filter(({ name }) => name !== 'DrillAge')
+    .filter(({ name }) => name !== 'DrillAge' && name !== 'MachineChecks')
     .map((failure) => toUnmeasuredFinding(failure, network, alarm));
   const findings = [...checked, ...measured, ...(isExplainedByKey ? [] : unmeasured)];
 
@@ -205,18 +217,21 @@ async function isReportedByKeyEndangered(ports: WatchdogPorts, { failures, tryMe
 const isReportedByCheckFailed = ({ level, alarm }: Assessment['findings'][number]): boolean =>
   level === 'page' && (alarm === 'CHECK_FAILED' || !awsAlarms.some((name) => name === alarm));
 
-const toCheckedNode = ({
-  node,
-  everySeconds,
-  timeZone,
-  at,
-  chain,
-  credentials,
-  identities,
-  mutedCounterparties,
-  hasKeySecrets,
-  hasMachine,
-}: WatchedNode): CheckedNode => ({
+const toCheckedNode = (
+  {
+    node,
+    everySeconds,
+    timeZone,
+    at,
+    chain,
+    credentials,
+    identities,
+    mutedCounterparties,
+    hasKeySecrets,
+    hasMachine,
+  }: WatchedNode,
+  since: Date | undefined,
+): CheckedNode => ({
   mutedCounterparties,
   hasKeySecrets,
   name: node,
@@ -228,6 +243,7 @@ const toCheckedNode = ({
     at,
     isOnAws: true,
     hasMachine,
+    ...(since && { since }),
     ...(chain && { chain: node }),
   },
   secrets: { credentials, identities },
@@ -272,6 +288,7 @@ async function watchNode(
     return undefined;
   }
   held.release(assessment.findings);
+  if (watched.hasMachine) await tryMeasure('MachineChecks', about, () => standInForMachine(node, cached, gauges));
   logAssessment(journal, assessment);
   const areSecretsChecked = !assessment.notChecked.some(({ id }) => id === 'secrets');
   emitFindingCounts(watched, assessment.findings, areSecretsChecked, { gauges, network });

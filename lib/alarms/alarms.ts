@@ -25,7 +25,7 @@ import {
 } from '#core/alarms/alarms.ts';
 import { getMachineNamespace } from '#core/alarms/gauges.ts';
 import { getAlarmName } from '#core/aws/deployed-names.ts';
-import type { WatchedNode } from '#core/checks/watched-node.ts';
+import { checksIdentities, type WatchedNode } from '#core/checks/watched-node.ts';
 import type { NetworkName, NodeName } from '#core/names.ts';
 import { DAY_SECONDS } from '#core/time/schedule.ts';
 import { addWarmUp, createSchedulesLast } from '../steps/first-deployment.ts';
@@ -175,9 +175,10 @@ function listAlarmSubjects(name: AwsAlarm, props: AlarmsProps): AlarmSubject[] {
       .map(({ watched }) => ({ ...toSubject(watched), namespace: getMachineNamespace(network, watched.node) }));
   if (each === 'chain') return nodes.filter(({ chain }) => chain !== undefined).map(toSubject);
   if (each === 'replicated node') return nodes.filter(({ replication }) => replication !== undefined).map(toSubject);
-  const watched = nodes.filter(({ chain, credentials, identities, hasKeysInDump }) => {
+  const watched = nodes.filter((node) => {
+    const { chain, credentials, identities } = node;
     if (name === 'NODE_WENT_BACK') return chain === undefined;
-    if (name === 'IDENTITIES_MISSING') return identities !== undefined || hasKeysInDump === true;
+    if (name === 'IDENTITIES_MISSING') return checksIdentities(node);
     return name !== 'IDENTITY_UNREADABLE' || credentials.length > 0 || identities !== undefined;
   });
   if (each === 'component') {

@@ -3,6 +3,7 @@ import { type Dimension, GAUGES } from '#core/alarms/gauges.ts';
 import type { CaptureSource } from '#core/aws/capture-sources.ts';
 import { listCaptureSecretArns } from '#core/aws/capture-sources.ts';
 import { listNodesWithTokenSecret } from '#core/aws/token-secrets.ts';
+import { checksIdentities as hasIdentitiesAlarm } from '#core/checks/watched-node.ts';
 import type { Deployed } from '#core/cost/cost.ts';
 import { sum } from '#core/cost/month.ts';
 import { toLockPolicy } from '#core/storage/object-lock.ts';
@@ -71,7 +72,7 @@ export function countDeployedResources(config: Config): Deployed {
       countGaugesWithDimension('network') +
       countGaugesWithDimension('node') * nodes.length +
       nodes.filter(({ replicated }) => replicated === true).length +
-      sum(nodes, ({ machine }) => (machine === undefined ? 0 : 1 + Number(machine.hasReplica))) +
+      sum(nodes, ({ machine }) => (machine === undefined ? 0 : 3 + Number(machine.hasReplica))) +
       stacks.slice(1).filter((stack) => stack.nodes.length > 0).length +
       2 * stacks.flatMap((stack) => (stack.chain === true ? stack.nodes : [])).length +
       sum(nodes, ({ components }) => components),
@@ -108,7 +109,7 @@ const summarizeEnabledNodes = ({ nodes, captures }: NodeGroup): MonitoredStack['
 const summarizeMachines = (config: Config): MonitoredStack['nodes'] =>
   listWatchedMachines(config).map(({ watched, hasReplica }) => ({
     components: watched.components.length,
-    checksIdentities: false,
+    checksIdentities: hasIdentitiesAlarm(watched),
     secrets: false,
     machine: { hasReplica },
   }));
@@ -182,5 +183,7 @@ const countGaugesWithDimension = (dimension: Dimension): number =>
         'WatchdogRuns',
         'MachineChecks',
         'ReplicaFaults',
+        'MachinePages',
+        'MachineNotices',
       ].includes(name),
   ).length;

@@ -89,6 +89,9 @@ const measured = { ...absenceBreaches, ...aboveZero, missing: 'ignore', absenceR
 /** Rule for metrics of the newest set. */
 const newestSetRule = { ...measured, each: 'node', periods: 1 } as const;
 
+/** Rule for what the machine that backs up a node reports. */
+const machineRule = { ...newestSetRule, each: 'machine', absenceReportedBy: 'MACHINE_SILENT' } as const;
+
 /** Rule for metrics that deliveries emit hourly and after each seal. Only MEMBER_LAGS reports missing values. */
 const memberRule = {
   ...aboveZero,
@@ -166,12 +169,19 @@ export const ALARMS = {
       'the replica of a Lightning node does not answer, lacks its newest changes, or could not be restored: the loss of the ' +
       'node’s machine could close its channels',
     serve: true,
-    aws: {
-      ...newestSetRule,
-      metric: createGaugeMetric('ReplicaFaults'),
-      each: 'replica',
-      absenceReportedBy: 'MACHINE_SILENT',
-    },
+    aws: { ...machineRule, metric: createGaugeMetric('ReplicaFaults'), each: 'replica' },
+  },
+  MACHINE_ALARM: {
+    level: 'page',
+    means: 'the machine that backs up a node has raised an alarm that pages, such as for a fork; its log names it',
+    serve: false,
+    aws: { ...machineRule, metric: createGaugeMetric('MachinePages') },
+  },
+  MACHINE_WARNING: {
+    level: 'notify',
+    means: 'the machine that backs up a node has raised an alarm that notifies; its log names it',
+    serve: false,
+    aws: { ...machineRule, metric: createGaugeMetric('MachineNotices') },
   },
   MACHINE_SILENT: {
     level: 'page',

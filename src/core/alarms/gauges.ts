@@ -65,10 +65,16 @@ export const GAUGES = {
   NodesWatched: { unit: 'Count', of: ['network'] },
   /** 1 for each run over the nodes of a stack other than the first. `node` is the first of them. */
   WatchdogRuns: { unit: 'Count', of: ['network', 'node'] },
-  /** 1 for each round of checks by the machine that backs a node up. In the node's own namespace, as is the next. */
+  /**
+   * 1 for each round of checks by the machine that backs a node up, or by the watchdog while that machine is not
+   * expected to run. In the node's own namespace, as are the next three.
+   */
   MachineChecks: { unit: 'Count', of: ['network', 'node'] },
   /** 1 while that machine finds that the node's replica could not replace it. */
   ReplicaFaults: { unit: 'Count', of: ['network', 'node'] },
+  /** The alarms that only that machine can raise, by their level. */
+  MachinePages: { unit: 'Count', of: ['network', 'node'] },
+  MachineNotices: { unit: 'Count', of: ['network', 'node'] },
   /** Counts of members whose store denies access, that miss older files, or whose backfill makes no progress. */
   MembersSuspended: { unit: 'Count', of: ['network'] },
   MembersLagging: { unit: 'Count', of: ['network'] },

@@ -37,3 +37,9 @@ export const WatchedNode = z.strictObject({
     .optional(),
 });
 export type WatchedNode = z.infer<typeof WatchedNode>;
+
+/** Whether a node has the alarm IDENTITIES_MISSING. A machine stores identities only in the vault. */
+export const checksIdentities = ({ identities, hasKeysInDump, hasMachine, components }: WatchedNode): boolean =>
+  identities !== undefined ||
+  hasKeysInDump === true ||
+  (hasMachine === true && components.some((name) => name === 'identities'));

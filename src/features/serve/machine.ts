@@ -1,12 +1,15 @@
 /** `serve` on the machine of a stack's nodes. It takes their backups and checks them, and reports that it runs. */
 
 import { isMachineNode } from '#config/sections/machines.ts';
+import { ALARMS, type ServeAlarm } from '#core/alarms/alarms.ts';
+import type { HealthFinding } from '#core/checks/findings.ts';
 import { LedgerholdError } from '#core/errors.ts';
 import { hasLightningReplica } from '../checks/registry.ts';
 import type { Context } from '../shared/context.ts';
 import { logWarning } from '../shared/log.ts';
 import { readMachineRole } from '../shared/requests/own-machine.ts';
 import { UsageError } from '../shared/usage-error.ts';
+import type { RaisedAlarm } from './alarms/alarm-board.ts';
 import type { FailureRecorder } from './failures.ts';
 import { NotificationFailed } from './notifications/notify.ts';
 import type { ServePorts } from './scheduler/ports.ts';
@@ -42,6 +45,32 @@ export async function narrowToOwnNodes(ctx: Context): Promise<Context> {
   );
 }
 
+/** For a machine's node, the stack has no alarm of these names, or none that sees all their causes. */
+const ONLY_OF_MACHINE: readonly ServeAlarm[] = [
+  'CHECK_FAILED',
+  'DRILL_FAILED',
+  'DRILL_OVERDUE',
+  'DRY_RUN_FAILED',
+  'REPLICATION_UNSAFE',
+  'ARCHIVE_STALLED',
+  'SNAPSHOTS_NOT_RETAINED',
+];
+
+/** Counts the raised alarms that the stack does not raise itself. It reads the vault, and never the running node. */
+export function countOwnAlarms(
+  raised: readonly RaisedAlarm[],
+  ofRunningNodes: readonly Pick<HealthFinding, 'alarm' | 'subject'>[],
+): { readonly MachinePages: number; readonly MachineNotices: number } {
+  const isOfRunningNode = ({ alarm, node }: RaisedAlarm): boolean =>
+    ofRunningNodes.some((found) => found.alarm === alarm && found.subject === node);
+  const own = raised
+    .filter(({ alarm }) => alarm !== 'REPLICA_FAILING')
+    .filter((each) => ONLY_OF_MACHINE.includes(each.alarm) || isOfRunningNode(each));
+
+  const pages = own.filter(({ alarm }) => ALARMS[alarm].level === 'page').length;
+  return { MachinePages: pages, MachineNotices: own.length - pages };
+}
+
 /** Leaves to the stack all that deletes, reads back or writes outside the nodes' own folders. */
 export function toMachinePorts(ctx: Context, ports: ServePorts, recordFailure?: FailureRecorder): ServePorts {
   const { retired: _retired, audit: _audit, repair: _repair, deliver: _deliver, ...kept } = ports;
@@ -52,11 +81,16 @@ export function toMachinePorts(ctx: Context, ports: ServePorts, recordFailure?: 
       'Check that the machine reaches CloudWatch. Without reports, MACHINE_SILENT pages.',
     );
 
-  const report = async (): Promise<void> => {
+  const report: ServePorts['report'] = async (ofRunningNodes) => {
     const { publishMachineMetrics } = await import('#aws/deployment/machine-metrics.ts');
     for (const node of nodes.filter(({ enabled }) => enabled)) {
       const faults = Number(ports.alarms.isRaised('REPLICA_FAILING', node.name));
-      const values = { MachineChecks: 1, ...(hasLightningReplica(node) && { ReplicaFaults: faults }) };
+      const raised = ports.alarms.listRaised().filter((each) => each.node === node.name || each.node === network);
+      const values = {
+        MachineChecks: 1,
+        ...(hasLightningReplica(node) && { ReplicaFaults: faults }),
+        ...countOwnAlarms(raised, ofRunningNodes),
+      };
       try {
         await publishMachineMetrics({ region: aws?.region ?? '', network, node: node.name, values }, toError);
       } catch (error) {

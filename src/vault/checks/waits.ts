@@ -1,5 +1,6 @@
 import type { AlarmName } from '#core/alarms/alarms.ts';
 import { isUnderWay, type Maintenance } from '#core/alarms/maintenance.ts';
+import { isExecutionArn } from '#core/aws/executions.ts';
 import { type Delay, findAlarmDeadline, getExpectedEnd } from '#core/checks/deadline.ts';
 import { type CheckFinding, type CheckInfo, type CheckResult, getAlarm } from '#core/checks/results.ts';
 import { readOrElse } from '#core/errors.ts';
@@ -86,6 +87,25 @@ export function addWaits(
     ...result,
     findings: await mapConcurrent(result.findings, (found) => addWait(result, found), 1),
   }));
+}
+
+/**
+ * Until when a stack's machine may be silent: during planned work, and before its first run. The loss limit bounds both,
+ * so a machine that never starts pages too. Undefined if it must report now.
+ */
+export async function findMachineDeadline(node: CheckedNode, ports: WaitPorts): Promise<Delay | undefined> {
+  const { inspector } = ports;
+  const { lease } = (await inspector.readAttempt(node)) ?? {};
+  const { newest } = await inspector.readBackups(node);
+  const hasStarted = lease === undefined ? newest !== undefined : !isExecutionArn(lease.holder);
+  const { overdueAt } = await readLossClock(node, inspector);
+
+  const delays = [
+    hasStarted ? undefined : { until: overdueAt, for: 'the machine’s first run' },
+    await findMaintenanceWait(node, ports),
+    await findRecoveryWait(node, ports),
+  ].filter((delay) => delay !== undefined);
+  return findAlarmDeadline(overdueAt, delays, inspector.now.getTime());
 }
 
 /** Maintenance ends with a backup, which gets its time too. */

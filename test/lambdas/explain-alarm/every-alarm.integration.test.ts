@@ -56,6 +56,8 @@ const UNREAD_CAUSES: Readonly<Partial<Record<AlarmName, RegExp>>> = {
   SCHEDULE_UNDELIVERED: /^Concerns: \S.*Cause: .*dead-letter queue.*Remedy: \S/s,
   // Only the machine has the log.
   MACHINE_SILENT: /^Concerns: shop .*Cause: .*Its log has any error.*Remedy: Start the machine/s,
+  MACHINE_ALARM: /^Concerns: shop .*Cause: .*log of `serve`.*Remedy: Run `ledgerhold status/s,
+  MACHINE_WARNING: /^Concerns: shop .*Cause: .*log of `serve`.*Remedy: Run `ledgerhold status/s,
   REPLICA_FAILING: /^Concerns: shop .*Cause: .*log of `serve`.*Remedy: Run `ledgerhold lightning status/s,
   // The function has a stack of its own here.
   REPORT_FAILED: /^Concerns: acme.*Cause: .*log has the error.*Remedy: Run `ledgerhold report/s,

@@ -19,7 +19,14 @@ import { addAdoptionMark, readAdoptionMarks } from '#vault/sets/adoptions.ts';
 import { recordDrill } from '#vault/sets/drills.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
 import { createNotedNode } from '../../support/sets/noted-node.ts';
-import { buildToyRun, createToySteps, generateKeys, runToyBackup, toyProtocol } from '../../support/sets/toy-sets.ts';
+import {
+  buildToyRun,
+  createToySteps,
+  generateKeys,
+  runToyBackup,
+  toyProtocol,
+  WITH_IDENTITIES,
+} from '../../support/sets/toy-sets.ts';
 
 const network = NetworkName.parse('toy-net');
 const keys = generateKeys();
@@ -178,7 +185,7 @@ describe('one watchdog run', () => {
       const { values, log, ports } = fixture(vault);
       const clock = { now: () => new Date(time) };
       await run({ network, snapshots: false, ofNetwork: true, nodes, keys: [] }, { ...ports, clock });
-      return { silence: values.get('ScheduleSilence toy-1'), log: log.join('\n') };
+      return { silence: values.get('ScheduleSilence toy-1'), log: log.join('\n'), values };
     };
 
     test('is due by elapsed time when the clocks change, as `serve` counts', async () => {
@@ -194,6 +201,50 @@ describe('one watchdog run', () => {
       const vault = new WatchedVault();
       await createToySteps({ vault, keys, now: () => new Date('2026-11-01T12:19Z') }, buildToyRun(SLOT)).claim();
       expect((await measure(vault, '2026-11-01T12:20Z')).silence).toBe(0);
+    });
+
+    const isExcused = async (vault: WatchedVault, time: string) =>
+      (await measure(vault, `2026-11-${time}Z`)).values.has('MachineChecks toy-1');
+
+    test('need not report before its first run, until the loss limit after it was added', async () => {
+      const vault = new WatchedVault();
+      vault.modifiedAt.setTime(Date.parse('2026-11-01T08:05Z'));
+
+      const waiting = await measure(vault, '2026-11-01T14:00Z');
+      expect(waiting.values.get('MachineChecks toy-1')).toBe(1);
+      expect(waiting.values.has('RpoAge toy-1 app')).toBe(false);
+
+      const late = await measure(vault, '2026-11-01T14:10Z');
+      expect(late.values.has('MachineChecks toy-1')).toBe(false);
+      expect(late.values.get('RpoAge toy-1 app')).toBeGreaterThan(6 * 3600);
+    });
+
+    test('must report once it has run, except during maintenance, which cannot be renewed for ever', async () => {
+      const vault = new WatchedVault();
+      await seal(vault, 'toy-1', SLOT);
+      expect(await isExcused(vault, '01T08:30')).toBe(false);
+
+      const trust = await resolveTrustedKeys(vault, [keys.publicKey]);
+      const announce = (from: string, until: string) => {
+        const start = new Date(`2026-11-${from}Z`);
+        const end = new Date(`2026-11-${until}Z`);
+        return updateMaintenance({ vault, clock: { now: () => start }, network, trust, signer: keys.signer }, () => [
+          { node: NodeName.parse('toy-1'), reason: 'disks', by: 'ann', from: toInstant(start), until: toInstant(end) },
+        ]);
+      };
+      await announce('01T09:00', '01T11:00');
+      expect([await isExcused(vault, '01T10:00'), await isExcused(vault, '01T12:00')]).toEqual([true, false]);
+
+      await announce('02T12:00', '02T16:00');
+      expect([await isExcused(vault, '02T13:00'), await isExcused(vault, '02T14:30')]).toEqual([true, false]);
+    });
+
+    test('has its missing identities counted', async () => {
+      const vault = new WatchedVault();
+      await runToyBackup({ vault, keys, now: () => new Date(SLOT) }, SLOT, WITH_IDENTITIES);
+      const components = ['app', 'ledger', 'identities'];
+      const { values } = await measure(vault, '2026-11-01T08:30Z', { components });
+      expect(values.get('IdentitiesMissing toy-1')).toBe(1);
     });
 
     test('has no schedule in the stack to check', async () => {

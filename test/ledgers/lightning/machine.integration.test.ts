@@ -114,11 +114,13 @@ test('a machine backs up its own node with the stack’s config alone, locks it,
       { MetricName: 'MachineChecks', Value: 1 },
       // The node's settings name a replica that does not answer.
       { MetricName: 'ReplicaFaults', Value: 1 },
+      { MetricName: 'MachinePages', Value: 0 },
+      { MetricName: 'MachineNotices', Value: 0 },
     ],
   });
 });
 
-test('each report has a paging alarm, and silence raises the first', () => {
+test('each report has an alarm, and silence pages', () => {
   const alarms = deployment.resources.filter(({ properties }) => properties['Namespace'] === 'Ledgerhold/acme/shop');
   const Dimensions = [
     { Name: 'network', Value: 'acme' },
@@ -126,6 +128,8 @@ test('each report has a paging alarm, and silence raises the first', () => {
   ];
   expect(alarms.map(({ properties }) => properties)).toMatchObject([
     { MetricName: 'ReplicaFaults', Dimensions, AlarmActions: { length: 2 } },
+    { MetricName: 'MachinePages', Dimensions, AlarmActions: { length: 2 } },
+    { MetricName: 'MachineNotices', Dimensions, AlarmActions: { length: 1 } },
     { MetricName: 'MachineChecks', Dimensions, AlarmActions: { length: 2 }, TreatMissingData: 'breaching' },
   ]);
 });
@@ -137,7 +141,16 @@ test('a machine may not decrypt or delete, nor write or report for another node'
     resource: '*',
     context: { 'cloudwatch:namespace': `Ledgerhold/acme/${node}` },
   });
-  const foreign = ['sets/cafe/manifests', 'sets/shop/tombstones', 'holds/shop', 'restores/shop', 'configs', 'keys'];
+  const ofStack = ['settings', 'retention', 'copied', 'retired'].map((name) => `evidence/shop.${name}`);
+  const decisive = [
+    'sets/shop/tombstones',
+    'holds/shop',
+    'restores/shop',
+    'rollbacks/shop',
+    'ledgers/all',
+    'maintenance',
+  ];
+  const foreign = ['sets/cafe/manifests', 'configs', 'keys', 'canary/messages/machines', ...ofStack, ...decisive];
   const forbidden = [
     { action: 'kms:Decrypt', resource: findResource('Storage/EnvelopeKey')?.arn ?? '' },
     { action: 's3:DeleteObject', resource: `${vault}/sets/shop/runs/a` },
@@ -146,6 +159,12 @@ test('a machine may not decrypt or delete, nor write or report for another node'
   ];
   const needs = [...forbidden, report('shop')].map((each) => ({ role: 'shop-machine', ...each }));
   expect(await listDenials(deployment.resources, needs)).toHaveLength(forbidden.length);
+});
+
+test('the stack may delete the chunks that a machine stores', async () => {
+  const role = findResource('RetainNode/Role')?.name ?? '';
+  const resource = `${findResource('Storage/Vault')?.arn}/acme/sets/shop/pieces/a/1/b`;
+  expect(await listDenials(deployment.resources, [{ role, action: 's3:DeleteObject', resource }])).toEqual([]);
 });
 
 test('`status` elsewhere shows both nodes, and does not look for their folders', async () => {
@@ -160,9 +179,20 @@ test('the role that restores decrypts the backup and takes the next; the stack t
   expect(verified.json()).toMatchObject({ code: 'PROVEN_DEEP' });
   expect(await runAs('on-call', 'backup', '--node', 'shop')).toMatchObject({ exit: 0, denials: [] });
 
-  // The older backup stays until the newer one was read.
-  for (const part of [/Backup\/SecondVault\//, /ReadBack/, /Retention/, /Watchdog/])
-    await deployment.fireSchedules(new Date().toISOString(), (path) => part.test(path));
+  const fire = (part: RegExp) => deployment.fireSchedules(new Date().toISOString(), (path) => part.test(path));
+  const receive = (seq: number, modified: Date) =>
+    Object.assign(listObjects().get(`acme/sets/shop/manifests/0000000${seq}.json`) ?? {}, { modified });
+
+  // The older backup stays until the newer one was read, and has arrived in a later slot of the schedule.
+  const now = new Date();
+  for (const seq of [1, 2]) receive(seq, now);
+  for (const part of [/Backup\/SecondVault\//, /ReadBack/, /Retention/]) await fire(part);
+  expect([...listObjects().keys()]).not.toContain('acme/sets/shop/tombstones/00000001.json');
+
+  receive(1, new Date(now.getTime() - 86_400_000));
+  for (const part of [/Retention/, /Watchdog/]) await fire(part);
+  // It stands in for the machine that has not started yet.
+  expect(deployment.state.log).toMatch(/"Namespace":"Ledgerhold\/acme\/cafe".*"MachineChecks"/);
   expect(deployment.state.log).toMatch(/"node":"shop".*"RpoAge"|"RpoAge".*"node":"shop"/);
   expect([...listObjects().keys()]).toContain('acme/sets/shop/tombstones/00000001.json');
 

@@ -23,7 +23,7 @@ export interface MonitorPorts {
   /** Puts back the damaged files that the other vault has. Resolves to true if it has tried. */
   readonly repair?: (assessment: Assessment, signal: AbortSignal) => Promise<boolean>;
   /** Tells a stack which alarms are raised here, after each round of checks. */
-  readonly report?: () => Promise<void>;
+  readonly report?: (ofRunningNodes: readonly HealthFinding[]) => Promise<void>;
   /** Pings the dead man's switch. */
   readonly ping: (signal: AbortSignal) => Promise<void>;
 }
@@ -60,7 +60,7 @@ export async function refreshAlarms(ports: MonitorPorts, signal: AbortSignal): P
   const keeps = (raised: RaisedAlarm) =>
     isWaiting(assessment, raised) || couldNotCheck(assessment, raised) || mayBeOfRetiredNode(assessment, raised);
   await alarms.sync(toFoundAlarms(joined), keeps, signal);
-  await ports.report?.();
+  await ports.report?.(findings.filter(({ id }) => LIVE_CHECK_IDS.has(id)));
   return assessment;
 }
 
