@@ -15,6 +15,8 @@ export interface DrilledSet extends Pick<SetStatus, 'expired' | 'findings' | 're
   readonly manifest: StoredManifest;
   /** By component: the database that the config names. */
   readonly databases: Readonly<Record<string, string | undefined>>;
+  /** The config gives the node `objectives.recoveryTime`. */
+  readonly hasTimeObjective?: boolean;
 }
 
 /** A component's positions as read from a restored snapshot. */
@@ -35,7 +37,7 @@ export const listSnapshotComponents = ({ value }: StoredManifest, { snapshot }: 
 
 /** Reads these components in their restored snapshot. Rejects like `CopyReader`. */
 export async function readRestoredComponents(
-  reader: CopyReader,
+  reader: Pick<CopyReader, 'read'>,
   target: RdsTarget,
   parts: readonly TestedComponent[],
   protocol: Pick<Protocol, 'name' | 'positions'>,

@@ -6,7 +6,13 @@ import { hasKind } from '#core/kinds/kinds.ts';
 import { RDS } from '#core/kinds/rds.ts';
 import { formatSetId, toInstant } from '#core/names.ts';
 import type { Clock, Signer } from '#core/ports.ts';
-import { describeLoading, isLazilyLoaded, RESTORE_SNAPSHOTS_STEP, STORAGE_MARKS } from '#core/restore/lazy-loading.ts';
+import {
+  describeLoading,
+  isLazilyLoaded,
+  RESTORE_SNAPSHOTS_STEP,
+  STORAGE_MARKS,
+  WARM_STEP,
+} from '#core/restore/lazy-loading.ts';
 import type { RdsTarget, SnapshotCopies } from '#core/restore/rds.ts';
 import { buildDrillRecord, CHECK_POSITIONS_STEP, getOpenFilesStepName } from '#core/sets/drill.ts';
 import type { InputOf, OutputOf } from '#core/step.ts';
@@ -23,7 +29,7 @@ import { assertTestable, classifyTestErrorName, POSITIONS_MATCH, VERIFY_STEP } f
 import { type DrillStepResult } from '../shared/drill-results.ts';
 import { loadDrillTargets } from '../shared/drill-targets.ts';
 import type { drillCheck } from './contract.ts';
-import { readDatabaseNames } from './databases.ts';
+import { readTestSettings } from './databases.ts';
 import {
   type DrilledSet,
   listRestoredReadings,
@@ -32,6 +38,7 @@ import {
   readRestoredComponents,
 } from './evaluate.ts';
 import { createStepRecorder, type RecordedStep, requireDecidingStep, type StepRecorder } from './steps.ts';
+import { warmCopies } from './warm.ts';
 
 export interface DrillCheckPorts {
   readonly vault: Vault;
@@ -83,18 +90,19 @@ async function loadDrilledSet(
   const { network } = manifest.value;
   const proof = { network, trust, lookupProtocol };
   const status = await verifySetWithoutReadingArtifacts(vault, node, seq, proof);
-  const databases = await readDatabaseNames(vault, trust, node, isOlder ? manifest.value.sealedAt : undefined);
-  return { ...status, manifest, databases };
+  const settings = await readTestSettings(vault, trust, node, isOlder ? manifest.value.sealedAt : undefined);
+  return { ...status, manifest, ...settings };
 }
 
 /** Records the restore, then reads and checks the databases. A step runs only if all earlier steps passed. */
 async function runRestoreChecks(
   set: DrilledSet,
-  { node, seq, began, failure }: DrillCheckInput,
+  { node, seq, began, failure, isOlder }: DrillCheckInput,
   steps: StepRecorder,
   ports: DrillCheckPorts,
 ) {
   const { vault, clock, place, copies } = ports;
+  const calledAt = clock.now();
   if (requireDecidingStep(steps.all).outcome !== 'passed') return;
   if (failure.Error !== '')
     return steps.run('load', RESTORE_SNAPSHOTS_STEP, new Date(began), async () => classifyRestoreError(failure));
@@ -115,6 +123,14 @@ async function runRestoreChecks(
       read.push(...(await reading));
       return buildPassedResult(read.map(({ component, database }) => `${component}: ${database}`));
     });
+
+    // Only the tests of the newest backup measure the objective, and warming takes long.
+    const cold = targets.filter(({ snapshot }) => isLazilyLoaded(snapshot));
+    if (set.hasTimeObjective === true && !isOlder && cold.length > 0 && read.length > 0) {
+      const warmingSince = clock.now();
+      const warmed = await warmCopies({ copies: cold, requestedAt, calledAt }, ports);
+      await steps.run('load', WARM_STEP, warmingSince, async () => warmed);
+    }
   }
   await steps.run('check', CHECK_POSITIONS_STEP, clock.now(), async () => {
     assertRestoredPositions(formatSetId(node, seq), listRestoredReadings(set, read), protocol, false);

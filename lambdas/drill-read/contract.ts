@@ -10,6 +10,6 @@ export const drillRead = defineStep({
   name: 'drill-read',
   env: [],
   input: CopyQueryRequest,
-  output: z.strictObject({ databases: CopyQueryResult }),
+  output: z.strictObject({ databases: CopyQueryResult, isWarm: z.boolean().optional() }),
   errors: [],
 });

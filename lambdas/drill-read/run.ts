@@ -7,17 +7,21 @@ import { openSession, quoteLiteral } from '#io/postgres/sessions/session.ts';
 import { type Session } from '#io/postgres/sessions/session-port.ts';
 import { getProtocol } from '#protocols/step-protocols.ts';
 import type { drillRead } from './contract.ts';
+import { warmDatabase } from './warm.ts';
 
 /** This database exists on every PostgreSQL server. */
 const MAINTENANCE_DATABASE = 'postgres';
 
 export async function run(request: InputOf<typeof drillRead>): Promise<OutputOf<typeof drillRead>> {
-  const { host, port, user, password, only } = request;
+  const { host, port, user, password, only, warmSeconds } = request;
   const login = { host, port, user, password };
+  const all = await withPostgresSession(login, MAINTENANCE_DATABASE, listDatabases);
+  const names = all.filter((name) => only?.includes(name) !== false);
+  if (warmSeconds !== undefined) return { databases: {}, isWarm: await warmDatabases(login, names, warmSeconds) };
+
   const { queries } = getProtocol(request.protocol).positions;
   const databases: Record<string, Facts> = {};
-  for (const database of await withPostgresSession(login, MAINTENANCE_DATABASE, listDatabases)) {
-    if (only?.includes(database) === false) continue;
+  for (const database of names) {
     await withPostgresSession(login, database, (session) => grantTableOwnerRolesToCurrentUser(session, queries));
     databases[database] = await withPostgresSession(login, database, async (session) => {
       await beginReadOnlySnapshotTransaction(session);
@@ -29,6 +33,14 @@ export async function run(request: InputOf<typeof drillRead>): Promise<OutputOf<
 }
 
 type Login = Pick<InputOf<typeof drillRead>, 'host' | 'port' | 'user' | 'password'>;
+
+async function warmDatabases(login: Login, names: readonly string[], seconds: number): Promise<boolean> {
+  const end = performance.now() + seconds * 1000;
+  const warm = (session: Session) => warmDatabase(session, () => performance.now() < end);
+
+  for (const name of names) if (!(await withPostgresSession(login, name, warm))) return false;
+  return true;
+}
 
 async function withPostgresSession<T>(
   login: Login,

@@ -43,8 +43,15 @@ const PASSWORD_PENDING_ERRORS = ['WrongPassword', 'LoginRefused', 'DatabaseUnava
 const MAX_WAKE_UP_CALLS = 24;
 
 /** Queries restored copies after setting a random master password on each. Production secrets are not used. */
-export const createRestoredDatabaseReader = (deps: ReaderDeps): CopyReader => ({
-  read: async (target, protocol, only) => {
+export function createRestoredDatabaseReader(deps: ReaderDeps): CopyReader {
+  /** By copy: the last request that it has answered. */
+  const answered = new Map<string, CopyQueryRequest>();
+  const ask = (request: CopyQueryRequest): Promise<z.infer<typeof ReaderResponse>> =>
+    'query' in deps
+      ? deps.query(request).catch(({ name, message }: Error) => ({ errorType: name, errorMessage: message }))
+      : invokeReaderLambda(request, deps);
+
+  const read: CopyReader['read'] = async (target, protocol, only) => {
     const password = randomBytes(24).toString('base64url');
     const busyMs = await setMasterPassword(target, password, deps);
     const question = { password, protocol, ...(only && { only: [...only] }) };
@@ -57,16 +64,28 @@ export const createRestoredDatabaseReader = (deps: ReaderDeps): CopyReader => ({
         continue;
       }
       const request = { ...endpoint, user, ...question };
-      const response = await ('query' in deps
-        ? deps.query(request).catch(({ name, message }: Error) => ({ errorType: name, errorMessage: message }))
-        : invokeReaderLambda(request, deps));
-      if ('databases' in response) return response.databases;
+      const response = await ask(request);
+      if ('databases' in response) {
+        answered.set(target.beside, request);
+        return response.databases;
+      }
       failure = new CopyUnreadable(target.beside, `${response.errorType}: ${response.errorMessage}`);
       if (!PASSWORD_PENDING_ERRORS.includes(response.errorType)) break;
     }
     throw failure;
-  },
-});
+  };
+
+  const warm: CopyReader['warm'] = async ({ beside }, warmSeconds) => {
+    const request = answered.get(beside);
+    if (request === undefined) throw new TypeError(`${beside} was not read`);
+
+    const response = await ask({ ...request, warmSeconds });
+    if ('databases' in response) return response.isWarm === true;
+    throw new CopyUnreadable(beside, `${response.errorType}: ${response.errorMessage}`);
+  };
+
+  return { read, warm };
+}
 
 /**
  * A new database is available for a moment, and then refuses changes while RDS backs it up or modifies it. Resolves to
@@ -89,7 +108,7 @@ async function requireCopy(target: RdsTarget, { rds }: ReaderDeps): Promise<Foun
 }
 
 const ReaderResponse = z.union([
-  z.object({ databases: CopyQueryResult }),
+  z.object({ databases: CopyQueryResult, isWarm: z.boolean().optional() }),
   z.object({ errorType: z.string().default('Error'), errorMessage: z.string().default('no message') }),
 ]);
 

@@ -18,6 +18,8 @@ export interface CopyReader {
    * The result is by the database's name. Rejects with `RdsUnavailable`, `RdsRefused`, `CopyBusy` or `CopyUnreadable`.
    */
   read(target: RdsTarget, protocol: string, only?: readonly string[]): Promise<Readonly<Record<string, Facts>>>;
+  /** After `read`: continues to read the tables and indexes of those databases, for at most `seconds`. True at the end. */
+  warm(target: RdsTarget, seconds: number): Promise<boolean>;
 }
 
 /** Another drill of the node is running. */

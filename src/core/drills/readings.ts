@@ -12,7 +12,11 @@ const CopyLogin = z.strictObject({
 });
 
 /** Asks for the positions of a ledger, by its fixed queries. A copy has the node's private keys, so a request names no columns. */
-export const CopyQueryRequest = CopyLogin.extend({ protocol: z.string() });
+export const CopyQueryRequest = CopyLogin.extend({
+  protocol: z.string(),
+  /** Instead, warms the databases for at most this long. */
+  warmSeconds: z.int().min(0).optional(),
+});
 export type CopyQueryRequest = z.infer<typeof CopyQueryRequest>;
 
 /** `Facts` of each database, by its name. */

@@ -19,12 +19,16 @@ export const describeLoading = (id: string, { loadedPercent }: Progress = {}): s
 /** The step of a restore test in which the Lambda functions restore RDS snapshots. */
 export const RESTORE_SNAPSHOTS_STEP = 'restore the snapshots';
 
-/** The `data` of a passed step that has restored RDS snapshots. */
+/** The step in which the test of a node with `objectives.recoveryTime` reads all of its tables and indexes. */
+export const WARM_STEP = 'warm the databases';
+
+/** The `data` of a passed step that has restored or warmed RDS snapshots. */
 export const STORAGE_MARKS = { cold: 'cold-storage', loaded: 'loaded-storage' } as const;
 
 /** Whether a passed test's time omits the loading of storage. Earlier releases wrote no mark, so their snapshots count as cold. */
 export const hasRunOnColdStorage = ({ outcome, steps }: Pick<DrillRecord, 'outcome' | 'steps'>): boolean =>
   outcome === 'passed' &&
+  !steps.some(({ name, data }) => name === WARM_STEP && data === STORAGE_MARKS.loaded) &&
   steps.some(
     ({ name, data }) => data === STORAGE_MARKS.cold || (name === RESTORE_SNAPSHOTS_STEP && data === undefined),
   );

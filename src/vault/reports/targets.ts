@@ -84,7 +84,8 @@ async function judgeRecoveryTime(facts: ReportFacts, { node }: ReportedNode, lim
   if (slowest === undefined) return { result: 'unknown', text: `No restore test has measured it. ${objective}` };
   const { set, endedAt, rtoMilliseconds } = slowest.value;
   const which = inPeriod.length > 0 ? 'The slowest test of the period' : 'The last test before the period';
-  const isCold = counted.some(({ value }) => hasRunOnColdStorage(value));
+  // One test that has warmed the databases proves the objective, and a quicker one without that does not refute it.
+  const isCold = counted.every(({ value }) => hasRunOnColdStorage(value));
   const withinLimit = isCold ? 'unknown' : 'met';
   const took = `took ${formatSeconds(rtoMilliseconds / 1000)}.${isCold ? ` ${COLD_TEST_CAVEAT}` : ''}`;
   return {

@@ -30,13 +30,14 @@ beforeEach(async () => {
 });
 
 const answer = (value: object) => ({ Payload: Buffer.from(JSON.stringify(value)) as never });
-const read = () =>
+const createReader = () =>
   createRestoredDatabaseReader({
     rds: rds.client(),
     lambda: new LambdaClient({}),
     reader: 'reader',
     pause: async () => {},
-  }).read(target, 'canton');
+  });
+const read = () => createReader().read(target, 'canton');
 const questions = () =>
   lambda
     .commandCalls(InvokeCommand)
@@ -61,6 +62,16 @@ describe('reading a restore test’s RDS instance', () => {
     expect(second).toEqual(first);
     expect(passwords).toEqual(new Map([[target.beside, second.password]]));
     expect(second.password).toHaveLength(32);
+  });
+
+  test('warming uses the login and the databases of the read before it', async () => {
+    const reader = createReader();
+    lambda.on(InvokeCommand).resolves(answer({ databases: {}, isWarm: true }));
+    await reader.read(target, 'canton', ['node']);
+
+    expect(await reader.warm(target, 60)).toBe(true);
+    const [first, second] = questions();
+    expect(second).toEqual({ ...first, only: ['node'], warmSeconds: 60 });
   });
 
   test('a restore test reports why its RDS instance is unreadable, and does not retry', async () => {

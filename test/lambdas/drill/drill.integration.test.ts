@@ -1,5 +1,7 @@
 import { beforeEach, describe, expect, test } from '@jest/globals';
+import { CopyUnreadable } from '#core/drills/ports.ts';
 import { NetworkName, NodeName, toInstant } from '#core/names.ts';
+import { hasRunOnColdStorage } from '#core/restore/lazy-loading.ts';
 import { createLocalWorkflowRuntime } from '#features/backup/runtime/runtime.ts';
 import { storeConfig } from '#vault/records/configs.ts';
 import { readActiveHolds } from '#vault/sets/holds.ts';
@@ -14,6 +16,22 @@ beforeEach(async () => {
 });
 
 const outcomes = async () => (await fixture.newest())?.steps.map(({ name, outcome }) => `${name}: ${outcome}`);
+
+/** Runs a test whose workflow pauses for a second. `onBusy` stands for what happens in each pause. */
+async function drillWhileBusy(onBusy: () => void, isBusy = true): Promise<void> {
+  const definition = loadBuiltWorkflow('drill');
+  for (const retry of definition.States['CheckAndRecordResult'].Retry) retry.IntervalSeconds = 1;
+  const check = fixture.steps['drillCheck'];
+  if (check === undefined) throw new Error('there is no such step');
+  const run: typeof check.run = (input, signal) => check.run(input, signal).finally(onBusy);
+  fixture.instance.isBusy = isBusy;
+  fixture.running('busy', 'toy-1');
+  const runtime = createLocalWorkflowRuntime({
+    definition,
+    steps: { ...fixture.steps, drillCheck: { ...check, run } },
+  });
+  await runtime.run({ asked: { node: 'toy-1', by: 'schedule' } }, { executionId: 'busy' });
+}
 
 describe('a restore test on AWS', () => {
   test('a restore test restores the newest backup into an isolated network, checks and records it, and cleans up', async () => {
@@ -94,6 +112,47 @@ describe('a restore test on AWS', () => {
   });
 });
 
+describe('the restore test of a node with an objective for its recovery time', () => {
+  async function drillWith(warm: () => boolean) {
+    const text = JSON.stringify({ objectives: { recoveryTime: '2 hours' }, nodes: [{ name: 'toy-1' }] });
+    const about = { network: NetworkName.parse('toy-net'), nodes: [NodeName.parse('toy-1')], omitted: [] };
+    await storeConfig(fixture.vault, keys.signer, { ...about, storedAt: toInstant(fixture.now()), text });
+    fixture.instance.warm = warm;
+    await drillWhileBusy(() => {}, false);
+
+    const record = await fixture.newest();
+    if (record === undefined) throw new Error('no test was recorded');
+    const step = record.steps.find(({ name }) => name === 'warm the databases');
+    return { ...record, isCold: hasRunOnColdStorage(record), text: step?.text };
+  }
+
+  test('warms the databases in as many rounds as that takes, and counts their time', async () => {
+    let rounds = 0;
+    const record = await drillWith(() => {
+      fixture.days(1 / 24);
+      return ++rounds === 2;
+    });
+
+    expect(record).toMatchObject({ outcome: 'passed', isCold: false });
+    expect(record.rtoMilliseconds).toBeGreaterThan(2 * 3_600_000);
+  });
+
+  test('passes, and proves no time, if the warming does not end', async () => {
+    const record = await drillWith(() => {
+      fixture.days(1 / 8);
+      return false;
+    });
+    expect(record).toMatchObject({ outcome: 'passed', isCold: true, text: 'app was not warm after 4 hours' });
+  });
+
+  test('passes, and says why, if the warming fails', async () => {
+    const record = await drillWith(() => {
+      throw new CopyUnreadable('app', 'permission denied');
+    });
+    expect(record).toMatchObject({ outcome: 'passed', isCold: true, text: expect.stringContaining('denied') });
+  });
+});
+
 describe('the database that a restore test reads', () => {
   const deploy = (positions: object) => {
     const nodes = [{ name: 'toy-1', components: { app: { positions }, ledger: { positions } } }];
@@ -134,22 +193,6 @@ describe('the database that a restore test reads', () => {
 });
 
 describe('a restored database that RDS is still working on', () => {
-  /** Runs a test whose workflow pauses for a second. `onBusy` stands for what happens in each pause. */
-  async function drillWhileBusy(onBusy: () => void): Promise<void> {
-    const definition = loadBuiltWorkflow('drill');
-    for (const retry of definition.States['CheckAndRecordResult'].Retry) retry.IntervalSeconds = 1;
-    const check = fixture.steps['drillCheck'];
-    if (check === undefined) throw new Error('there is no such step');
-    const run: typeof check.run = (input, signal) => check.run(input, signal).finally(onBusy);
-    fixture.instance.isBusy = true;
-    fixture.running('busy', 'toy-1');
-    const runtime = createLocalWorkflowRuntime({
-      definition,
-      steps: { ...fixture.steps, drillCheck: { ...check, run } },
-    });
-    await runtime.run({ asked: { node: 'toy-1', by: 'schedule' } }, { executionId: 'busy' });
-  }
-
   test('a restore test waits for it, and passes', async () => {
     await drillWhileBusy(() => Object.assign(fixture.instance, { isBusy: false }));
     expect(await fixture.newest()).toMatchObject({ outcome: 'passed' });

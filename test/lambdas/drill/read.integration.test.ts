@@ -37,6 +37,13 @@ describeWithPostgres('the Lambda in the isolated network', () => {
       'CREATE TABLE ord_metadata_output_blocks (block_number bigint)',
       'INSERT INTO ord_metadata_output_blocks VALUES (7)',
       'REVOKE ALL ON ord_metadata_output_blocks FROM PUBLIC',
+      'CREATE TABLE events (id int PRIMARY KEY, body text); ALTER TABLE events ALTER body SET STORAGE EXTERNAL',
+      `INSERT INTO events SELECT n, repeat('x', 400000) FROM generate_series(1, 100) n`,
+    );
+    // RDS lets its master user create this extension.
+    await as(
+      server.url('participant'),
+      'CREATE SCHEMA tools; GRANT USAGE ON SCHEMA tools TO PUBLIC; CREATE EXTENSION pg_prewarm SCHEMA tools',
     );
   });
   afterAll(() => server.stop());
@@ -54,6 +61,19 @@ describeWithPostgres('the Lambda in the isolated network', () => {
         postgres: { ord_metadata_output_blocks: [] },
       },
     });
+  });
+
+  test('warming reads every block of the tables, large values and indexes, and continues in a later call', async () => {
+    const warm = async (warmSeconds: number) =>
+      (await ask(PASSWORD, ['participant'], { protocol: 'canton', warmSeconds })).isWarm;
+    expect([await warm(0), await warm(600), await warm(0)]).toEqual([false, true, true]);
+
+    const client = await connectPostgres(server.url('participant'));
+    const { rows } = await client.query(`SELECT (SELECT sum(blocks)::int FROM ledgerhold_test.warmed) AS warmed,
+      (SELECT sum(pg_relation_size(oid))::int / 8192 FROM pg_class WHERE relowner = 'canton'::regrole) AS stored`);
+    await client.end();
+    expect(rows[0].stored).toBeGreaterThan(4096);
+    expect(rows[0].warmed).toBe(rows[0].stored);
   });
 
   test('the restore test’s Lambda refuses a query of the caller’s own', () => {

@@ -97,7 +97,7 @@ export function createDrillFixture({ everyDays = 30, oldestEveryDays, decrypt }:
   const copies = createSnapshotRestorer(client);
   const publicKeyPem = async () => keys.publicKey;
   /** Holds for each restored copy. */
-  const instance = { isBusy: false, moreDatabases: {} as Record<string, Facts> };
+  const instance = { warm: (): boolean => true, isBusy: false, moreDatabases: {} as Record<string, Facts> };
   const reader = {
     read: async ({ beside, snapshot: { component } }: { beside: string; snapshot: { component: string } }) => {
       const height = heights[component];
@@ -105,6 +105,7 @@ export function createDrillFixture({ everyDays = 30, oldestEveryDays, decrypt }:
       if (instance.isBusy) throw new CopyBusy(beside, 'backing-up');
       return { postgres: {}, node_3: buildHeightFacts(height), ...instance.moreDatabases };
     },
+    warm: async () => instance.warm(),
   };
   const ports = {
     vault,

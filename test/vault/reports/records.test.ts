@@ -99,6 +99,16 @@ test.each([
   expect(findControl(report, 'objectives')?.result).toBe(result);
 });
 
+test('one test that has warmed the databases proves the recovery time, beside a cold one', async () => {
+  const fixture = await createDay();
+  const step = { milliseconds: 100_000, outcome: 'passed', text: '' } as const;
+  const cold = { ...step, name: 'restore the snapshots', data: 'cold-storage' };
+  await fixture.testRestore(21, { steps: [cold] });
+  await fixture.testRestore(22, { steps: [cold, { ...step, name: 'warm the databases', data: 'loaded-storage' }] });
+  const report = await fixture.report(withNode({ objectives: { recoveryTime: 300 } }));
+  expect(findControl(report, 'objectives')?.result).toBe('met');
+});
+
 test('a recovery time that no test has measured is unknown', async () => {
   const report = await (await createDay()).report(withNode({ objectives: { recoveryTime: 60 } }));
   expect(findControl(report, 'objectives')?.result).toBe('unknown');

@@ -1,5 +1,11 @@
 import { getRunbookPath } from '#core/alarms/alarms.ts';
-import { COLD_TEST_CAVEAT, HOW_TO_WARM, hasRunOnColdStorage, STORAGE_MARKS } from '#core/restore/lazy-loading.ts';
+import {
+  COLD_TEST_CAVEAT,
+  HOW_TO_WARM,
+  hasRunOnColdStorage,
+  STORAGE_MARKS,
+  WARM_STEP,
+} from '#core/restore/lazy-loading.ts';
 import { describeComparison } from '#core/sets/comparison.ts';
 import {
   CHECK_POSITIONS_STEP,
@@ -42,7 +48,8 @@ export function formatDrillReport(
   const unopened = listUnopenedComponents(result);
   const isComplete = isVerbose || outcome !== 'passed';
   const last = steps.slice(-1).filter(({ name }) => name !== CHECK_POSITIONS_STEP);
-  const isNotable = ({ name, data }: DrillStep) => name === ORDERING_STEP || data === STORAGE_MARKS.cold;
+  const isNotable = ({ name, data }: DrillStep) =>
+    [ORDERING_STEP, WARM_STEP].includes(name) || data === STORAGE_MARKS.cold;
   const shown = isComplete ? steps : steps.filter((step) => isNotable(step) || last.includes(step));
   const compared = findComparison(result);
   const matches = compared && describeComparison(compared);

@@ -2,7 +2,7 @@ import { getObjectives } from '#config/reports/objectives.ts';
 import { getIntervalSeconds } from '#config/sets/every.ts';
 import { assignNodes, type CheckFinding, toOkFinding, toWarnFinding } from '#core/checks/results.ts';
 import type { NodeObjectives } from '#core/reports/report.ts';
-import { hasRunOnColdStorage } from '#core/restore/lazy-loading.ts';
+import { hasRunOnColdStorage, WARM_STEP } from '#core/restore/lazy-loading.ts';
 import { formatSeconds } from '#core/time/format-seconds.ts';
 import { mapNodes } from '#vault/access/concurrency.ts';
 import { resolveTrustedKeys } from '#vault/logs/trust.ts';
@@ -57,9 +57,13 @@ async function checkRecoveryTime(ctx: CheckContext, node: string, limitSeconds: 
     );
   if (!hasRunOnColdStorage(test)) return toOkFinding(text);
 
+  const warming = test.steps.find(({ name }) => name === WARM_STEP);
+  const why = warming === undefined ? '' : `: ${warming.text}`;
   return toWarnFinding(
     'RECOVERY_TIME_UNPROVEN',
-    `${text}, but the test did not wait until RDS had loaded the storage`,
-    'Measure how long a copy takes to warm, and add that time: docs/rds-recovery-cases.md#if-a-restored-database-is-slow',
+    `${text}, but the test did not wait until RDS had loaded the storage${why}`,
+    warming === undefined
+      ? `An hour after the objective is deployed, run \`ledgerhold restore test --node ${node}\`, which then warms the databases.`
+      : 'Correct that, or time the warming of a copy yourself: docs/rds-recovery-cases.md#if-a-restored-database-is-slow',
   );
 }
