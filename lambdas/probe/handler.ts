@@ -9,15 +9,18 @@ import { createSnapshotRestorer } from '#aws/snapshots/restores.ts';
 import { ProbedNode } from '#core/aws/probe.ts';
 import { serve } from '../serve.ts';
 import { createCaptureHttp } from '../start-capture/outbound.ts';
-import { writeAuthorities } from './authorities.ts';
+import { explainUnverified, writeAuthorities } from './authorities.ts';
 import { probe } from './contract.ts';
 import { type ProbePorts, run } from './run.ts';
 
-export const handler = serve(probe, run, (env): ProbePorts => {
+const region = process.env['AWS_REGION'] ?? '';
+const answer: typeof run = async (request, ports) => explainUnverified(await run(request, ports), region);
+
+export const handler = serve(probe, answer, (env): ProbePorts => {
   const secrets = createAwsClient(SecretsManagerClient, buildClientOptions());
   return {
     deployed: ProbedNode.parse(JSON.parse(env.PROBED_NODE)),
-    caFile: writeAuthorities(process.env['AWS_REGION'] ?? '', env.RDS_CA_FILE, tmpdir()),
+    caFile: writeAuthorities(region, env.RDS_CA_FILE, tmpdir()),
     rds: createSnapshotRestorer(createRdsClient()),
     readSecret: (arn) => readSecretValue(arn, secrets),
     signToken: signRdsToken,
