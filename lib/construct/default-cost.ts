@@ -12,14 +12,15 @@ import { formatShortList } from '#core/text/format-list.ts';
 const ASSUMED_GIBIBYTES = 100;
 
 /** One line with the monthly cost of the default probes, and of the tests if `hasTests`. Undefined without either. */
-export function describeDefaultCost(config: Config, hasTests: boolean): string | undefined {
+export function describeDefaultCost(config: Config, hasTests: boolean, isRegionKnown: boolean): string | undefined {
   const { aws, network } = config;
   const nodes = config.nodes.filter(isSetNode);
   const probes = nodes.flatMap((node) => planProbe(network, node) ?? []).filter(({ isAutomatic }) => isAutomatic);
   const testedNames = hasTests ? getDrilledNodes(config).map(({ node }) => node) : [];
   if (aws === undefined || probes.length + testedNames.length === 0) return undefined;
 
-  const { prices } = getRegionPrices(aws.region);
+  const { prices, region } = getRegionPrices(aws.region);
+  const basis = isRegionKnown && region === aws.region ? '' : ` at the prices of ${region}`;
   const tests = nodes
     .filter(({ name }) => testedNames.includes(name))
     .map(({ components }) => {
@@ -44,5 +45,5 @@ export function describeDefaultCost(config: Config, hasTests: boolean): string |
     parts.push(
       `a monthly restore test of ${formatShortList(testedNames)} in a VPC of its own, priced as ${COST_ASSUMPTIONS.drillHours} hours of db.r6g.large for each instance (\`testRestoreEvery: false\` removes it)`,
     );
-  return `the defaults cost about $${(runs + watching).toFixed(2)} a month: ${parts.join(', and ')}`;
+  return `the defaults cost about $${(runs + watching).toFixed(2)} a month${basis}: ${parts.join(', and ')}`;
 }

@@ -7,6 +7,7 @@ import { findRecoveryEnd } from '#config/aws/recovery-mark.ts';
 import { isSetNode } from '#config/order.ts';
 import type { Config } from '#config/schema.ts';
 import type { Remark } from '../app/remarks.ts';
+import { isRegionKnown } from '../app/unknown-region.ts';
 import { findNetworkParts } from '../network/api-routes.ts';
 import type { LedgerholdProps, NodeProps, ProbeProps } from '../props.ts';
 import { describeDefaultCost } from './default-cost.ts';
@@ -31,9 +32,11 @@ export class Defaults {
   readonly props: LedgerholdProps;
   readonly #probes = new Map<string, DefaultProbe>();
   readonly #tests: TestDefault;
+  readonly #isRegionKnown: boolean;
 
   /** Sees the routes and endpoints that the app has so far. Throws `PropsInvalid`. */
   constructor(scope: Construct, props: LedgerholdProps, hasAdoptedVault: boolean) {
+    this.#isRegionKnown = isRegionKnown(scope);
     const parts = findNetworkParts(scope.node.root);
     const inRds = props.nodes.filter((node): node is NodeProps => !isChain(node) && hasRds(node));
     for (const node of inRds)
@@ -52,7 +55,7 @@ export class Defaults {
     this.props = isRequested || this.#tests === 'on' ? { ...props, testRestoreEvery: TEST_EVERY } : props;
   }
 
-  /** Undefined for a config file, whose nodes are not in the props, and get no defaults. */
+  /** Undefined for a config file, whose nodes are not in the props. It must choose for itself. */
   get decisions(): { readonly hasDefaultTests: boolean } | undefined {
     return this.props.nodes.length === 0 ? undefined : { hasDefaultTests: this.#tests === 'on' };
   }
@@ -67,7 +70,7 @@ export class Defaults {
   listRemarks(config: Config): Remark[] {
     if (this.decisions === undefined) return [];
 
-    const cost = describeDefaultCost(config, this.decisions.hasDefaultTests);
+    const cost = describeDefaultCost(config, this.decisions.hasDefaultTests, this.#isRegionKnown);
     const choices = [...this.#listProbeChoices(config), ...(this.#tests === 'no route' ? [TEST_CHOICE] : [])];
     return [
       ...(cost === undefined ? [] : [{ id: 'ledgerhold:default-cost', text: cost, warns: false }]),

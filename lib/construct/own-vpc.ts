@@ -5,6 +5,7 @@ import { planDrillTasks } from '#config/aws/drill-tasks.ts';
 import { getFunctionNeeds, listTestTaskServices } from '#config/aws/vpc-needs.ts';
 import type { TestVpc, VpcPlacement } from '#config/nodes.ts';
 import type { Config } from '#config/schema.ts';
+import { isRegionKnown } from '../app/unknown-region.ts';
 import { requireRoutes } from '../network/api-routes.ts';
 import { readProperties, warnAtSynthesis } from '../permissions/roles.ts';
 import type { LedgerholdProps } from '../props.ts';
@@ -74,7 +75,9 @@ export function checkOwnVpcs(scope: Construct, props: LedgerholdProps, config: C
   if (vpc === undefined) return;
 
   const about = { caller: 'each function', warningId: 'ledgerhold:function-routes' };
-  if (props.vpc !== undefined) requireRoutes(scope, about, vpc.subnets, getFunctionNeeds(config));
+  // Without `env`, a member's Region may be another one, even if it equals the config's stand-in.
+  const located = isRegionKnown(scope) ? config : { ...config, aws: config.aws && { ...config.aws, region: '' } };
+  if (props.vpc !== undefined) requireRoutes(scope, about, vpc.subnets, getFunctionNeeds(located));
   warnAtSynthesis(scope, 'ledgerhold:outside-vpc', () => describeFunctionsOutsideVpc(Stack.of(scope)));
 }
 

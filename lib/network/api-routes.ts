@@ -1,4 +1,4 @@
-import { Annotations, AspectPriority, Aspects } from 'aws-cdk-lib';
+import { Annotations, AspectPriority, Aspects, Stack, Token } from 'aws-cdk-lib';
 import { CfnRoute, CfnSubnet, CfnVPCEndpoint, type ISubnet, type IVpc, Subnet } from 'aws-cdk-lib/aws-ec2';
 import type { Construct } from 'constructs';
 import {
@@ -99,8 +99,11 @@ function checkCopyRoutes(scope: Construct, needs: RouteNeeds, routes: readonly (
     (each) => each?.hasOtherRoutes === false || listBlockingEndpoints(needs, each).length > 0,
   );
 
-  if (isCertain) addRefusal(scope, 'ledgerhold:cross-region-copies', text);
-  else Annotations.of(scope).addWarningV2('ledgerhold:cross-region-copies', text);
+  const id = 'ledgerhold:cross-region-copies';
+  if (Token.isUnresolved(Stack.of(scope).region))
+    Annotations.of(scope).addWarningV2(id, `the stack has no \`env\`. If it is deployed in another Region, ${text}`);
+  else if (isCertain) addRefusal(scope, id, text);
+  else Annotations.of(scope).addWarningV2(id, text);
 }
 
 /** Only warns, because backups and alarms do not need these services. */

@@ -93,6 +93,7 @@ export function getRegionPrices(region: string, overrides: Partial<Prices> = {})
   const named = Object.keys(overrides).length === 0 ? '' : `, but ${Object.keys(overrides).join(', ')} as given`;
   return {
     prices: { ...(known ?? PRICES[FALLBACK_REGION] ?? usEast1), ...overrides },
+    region: used,
     source: `${used}: ${PRICE_SOURCE}${named}`,
   };
 }
