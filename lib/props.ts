@@ -752,6 +752,11 @@ export interface ComponentProps {
    */
   readonly reads?: string;
   /**
+   * For an application: whether it has records of its own, and where it stores its last record time.
+   * @default - it goes back with its participant
+   */
+  readonly resumes?: ResumesProps;
+  /**
    * For RDS: the credentials with which the probe and a restore read the database's position in the ledger.
    * @default - the database's own secret, if the node has a probe, or if it has `vpc` and no other component is in that database
    */
@@ -761,6 +766,32 @@ export interface ComponentProps {
    * @default - the primary is dumped
    */
   readonly dumpFrom?: DumpFromProps;
+}
+
+/** How an application continues after its participant was restored. */
+export interface ResumesProps {
+  /** `record-time`: it has records of its own, so it is kept unless it is lost. `offset`: it goes back with its participant. */
+  readonly by: 'record-time' | 'offset';
+  /**
+   * The table with the record time of the last ingested update, or `SCHEMA.TABLE`.
+   * @default - a recovery says how to look the offset up
+   */
+  readonly table?: string;
+  /**
+   * Its column with that time: a timestamp, ISO 8601 text, or microseconds since 1970. The highest value counts.
+   * @default - none. `table` needs it
+   */
+  readonly column?: string;
+  /**
+   * Its column with the synchronizer's id.
+   * @default - the participant has one synchronizer
+   */
+  readonly synchronizerColumn?: string;
+  /**
+   * The longest time from the request of a payment to its record time.
+   * @default - a recovery gives the time to which you add it
+   */
+  readonly paymentTtl?: Duration;
 }
 
 /** A standby for dumps. The node's dump tasks must reach it: add it to `connectsTo`, or open it to `connections`. */

@@ -5,6 +5,7 @@ import {
   type ProbedNode,
   ProbeRefused,
   ProbeUnavailable,
+  type RecordTimeColumn,
 } from '#core/aws/probe.ts';
 import { LedgerholdError } from '#core/errors.ts';
 import { type FoundCopy, RESTORED_COMPONENT_TAG, RESTORED_NODE_TAG, type SnapshotCopies } from '#core/restore/rds.ts';
@@ -53,6 +54,8 @@ async function answerQuestion(request: InputOf<typeof probe>, ports: ProbePorts)
     notes: reader.readNotes,
     users: reader.readUsers,
     ingestion: reader.readIngestion,
+    recordTimes: () => reader.readRecordTimes(requireRecordTimeColumn(request, ports.deployed)),
+    updatesAround: () => reader.readUpdatesAround(request.times ?? []),
     commitments: reader.readCommitments,
     clients: reader.listClients,
     changedRows: reader.countChangedRows,
@@ -60,6 +63,12 @@ async function answerQuestion(request: InputOf<typeof probe>, ports: ProbePorts)
     protections: reader.listUnprotectStatements,
   };
   return questions[request.question]();
+}
+
+function requireRecordTimeColumn({ node, component }: DatabaseQuestion, { databases }: ProbedNode): RecordTimeColumn {
+  const column = databases.find((each) => each.component === component)?.recordTime;
+  if (column !== undefined) return column;
+  throw new ProbeRefused(`the probe does not know where ${node}/${component} has its record time`, DEPLOY_REMEDY);
 }
 
 async function openDatabase(

@@ -8,6 +8,7 @@ import { getLedger, getProtocol, getSetLedger, listNonDatabaseComponents } from 
 import { getChainCompanionNode, listChainCompanionNodes } from './chain/payloads.ts';
 import type { AnyNode, ComponentConfig, EthereumNode, PostgresConfig, SetNode } from './nodes.ts';
 import { getLayout } from './sections/layout.ts';
+import { findOwnRecordsProblems } from './sections/own-records.ts';
 import { findStandbyProblems } from './sections/standbys.ts';
 import {
   type ConfiguredComponent,
@@ -123,6 +124,7 @@ function* findComponentProblems(node: SetNode, path: Path): Generator<PathProble
   }
   yield* findTopologyProblems(components, protocol);
   yield* findQuiescedDatabasesWithoutPositions(node, path);
+  yield* findOwnRecordsProblems(node, path);
 }
 
 /** The first component that conflicts with the ones before it. */

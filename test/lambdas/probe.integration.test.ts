@@ -115,6 +115,23 @@ describeWithPostgres('the database probe', () => {
     expect((await probed.listClients())[0]).toMatchObject({ text: expect.stringMatching(/^canton /), mayWrite: true });
   });
 
+  test('it reads a record time only from the deployed column, in each form that an application may have', async () => {
+    await server.admin.query(`CREATE SCHEMA "My app"; CREATE TABLE "My app"."in""box" AS
+      SELECT *, iso::timestamptz AS zoned, iso::timestamp AS plain, micros / 1000 AS millis
+      FROM (VALUES ('2026-11-01T00:00:00Z', 1793491200000000), ('2026-11-01T00:00:00.000123Z', 1793491200000123)) v (iso, micros)`);
+    const read = (column: string) =>
+      open('ledger', createPorts({}, { recordTime: { table: 'My app.in"box', column } })).readRecordTimes({
+        table: 'common_crypto_private_keys',
+        column: 'purpose',
+      });
+
+    for (const column of ['iso', 'micros', 'zoned', 'plain'])
+      expect([column, await read(column)]).toEqual([column, [{ recordTime: '1793491200000123' }]]);
+    await expect(read('millis')).rejects.toThrow('is no record time');
+    await expect(read("none'; --")).rejects.toThrow(DatabaseNotReadable);
+    await expect(open('ledger').readRecordTimes({ table: 't', column: 'c' })).rejects.toThrow('does not know where');
+  });
+
   test('the count of changed rows shows a client that has written and left', async () => {
     const before = await open('ledger').countChangedRows();
     {
@@ -138,7 +155,9 @@ describeWithPostgres('the database probe', () => {
 
   test('the answers have key fingerprints, but no private key and no password', async () => {
     const ask = (question: string) => run(parseStepInput(probe, { ...request, question }), createPorts());
-    const answers = JSON.stringify(await Promise.all(Object.keys(ANSWERS).map(ask)));
+    // These two need an application with its own records, and answer with times and offsets alone.
+    const questions = Object.keys(ANSWERS).filter((name) => !['recordTimes', 'updatesAround'].includes(name));
+    const answers = JSON.stringify(await Promise.all(questions.map(ask)));
     expect(answers).toContain('1220aa');
     for (const text of [server.privateKey, server.password, 'failure']) expect(answers).not.toContain(text);
   });

@@ -74,6 +74,9 @@ export function openProbe(
       readNotes: () => ask({ component, identifier, question: 'notes' }, ANSWERS.notes),
       readUsers: () => ask({ component, identifier, question: 'users' }, ANSWERS.users),
       readIngestion: () => ask({ component, identifier, question: 'ingestion' }, ANSWERS.ingestion),
+      readRecordTimes: () => ask({ component, identifier, question: 'recordTimes' }, ANSWERS.recordTimes),
+      readUpdatesAround: (times) =>
+        ask({ component, identifier, question: 'updatesAround', times }, ANSWERS.updatesAround),
       readCommitments: () => ask({ component, identifier, question: 'commitments' }, ANSWERS.commitments),
       countChangedRows: () => ask({ component, identifier, question: 'changedRows' }, ANSWERS.changedRows),
       listClients: () => ask({ component, identifier, question: 'clients' }, ANSWERS.clients),

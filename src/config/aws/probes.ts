@@ -2,6 +2,7 @@ import { ENVIRONMENT_LIMIT } from '#core/aws/capture-environment.ts';
 import type { ProbedDatabase, ProbedNode } from '#core/aws/probe.ts';
 import { getSetLedger } from '#protocols/registry.ts';
 import type { ProbePlacement } from '#protocols/schema/node-fields.ts';
+import { findRecordTimeColumn } from '#protocols/schema/resumes.ts';
 import type { ComponentConfig, SetNode } from '../nodes.ts';
 import { isSetNode } from '../order.ts';
 import type { Config } from '../schema.ts';
@@ -50,8 +51,10 @@ export function planProbe(network: string, node: SetNode): ProbeDeployment | und
   if (node.probe === undefined) return undefined;
   const { subnets, securityGroups, automatic } = node.probe;
   const databases = listRdsComponents(node).flatMap(([name, component]): ProbedDatabase[] => {
-    const database = toProbedDatabase(name, component);
-    if (database === undefined) return [];
+    const login = toProbedDatabase(name, component);
+    if (login === undefined) return [];
+
+    const database = { ...login, recordTime: findRecordTimeColumn(component) };
     if (database.databaseName !== undefined) return [database];
 
     const findDatabase = component.positions?.findDatabase === true || undefined;

@@ -56,9 +56,13 @@ function toArchiveNode({ archive, probe: _, ...node }: SetNode): SetNode | undef
 }
 
 /** Nothing connects to this `url`: the host comes from RDS, and the login from the `positions` of the node in RDS. */
-const toDumpedComponent = (name: string, { role, reads, rds, rdsCluster }: ComponentConfig): ComponentConfig => ({
+const toDumpedComponent = (
+  name: string,
+  { role, reads, resumes, rds, rdsCluster }: ComponentConfig,
+): ComponentConfig => ({
   ...(role !== undefined && { role }),
   ...(reads !== undefined && { reads }),
+  ...(resumes !== undefined && { resumes }),
   postgres: { url: `postgres://${rds ?? rdsCluster}/${name}` },
 });
 

@@ -49,6 +49,18 @@ export const PruningSchedule = z.object({
 });
 export type PruningSchedule = z.infer<typeof PruningSchedule>;
 
+/** Where an application stores the record time of its last ingested update. */
+const RecordTimeColumn = z.object({ table: z.string(), column: z.string(), synchronizerColumn: z.string().optional() });
+export type RecordTimeColumn = z.infer<typeof RecordTimeColumn>;
+
+const Microseconds = z.string().regex(/^-?\d{1,18}$/);
+
+/** How far an application has ingested a synchronizer. It need not name the only one. */
+export const RecordTime = z.object({ synchronizer: z.string().optional(), recordTime: Microseconds });
+export type RecordTime = z.infer<typeof RecordTime>;
+
+const Update = z.object({ offset: Offset, recordTime: Microseconds });
+
 /** The fixed questions about a database, each with the form of its answer. No answer contains key material. */
 export const ANSWERS = {
   positions: z.record(z.string(), z.array(FactAnswer)),
@@ -79,6 +91,21 @@ export const ANSWERS = {
     /** Of a Splice app: the different offsets of its stores, except those of offboarded users. */
     storeOffsets: z.array(Offset).optional(),
   }),
+  recordTimes: z.array(RecordTime),
+  updatesAround: z.object({
+    prunedUpTo: Offset,
+    synchronizers: z.array(
+      z.object({
+        id: z.string(),
+        processedUpTo: Microseconds,
+        /** The time in the question, if it has one for this synchronizer. The updates lie up to it, at it and after it. */
+        ingestedUpTo: Microseconds.optional(),
+        last: Update.optional(),
+        firstAtTime: Update.optional(),
+        next: Update.optional(),
+      }),
+    ),
+  }),
   commitments: Commitments,
   clients: z.array(
     z.object({
@@ -96,6 +123,7 @@ export const ANSWERS = {
 };
 
 export type DatabaseUsers = z.infer<typeof ANSWERS.users>;
+export type UpdatesAround = z.infer<typeof ANSWERS.updatesAround>;
 export type Ingestion = z.infer<typeof ANSWERS.ingestion>;
 
 /**
@@ -115,6 +143,10 @@ export interface DatabaseReader {
   readonly readUsers: () => Promise<DatabaseUsers>;
   /** What a participant has for its apps, or how far an app's stores have read. */
   readonly readIngestion: () => Promise<Ingestion>;
+  /** How far an application has ingested. A probe reads the column with which it was deployed. */
+  readonly readRecordTimes: (column: RecordTimeColumn) => Promise<RecordTime[]>;
+  /** Where a participant has these record times. */
+  readonly readUpdatesAround: (times: readonly RecordTime[]) => Promise<UpdatesAround>;
   /** A participant's ACS commitments, summed up for each counterparty. */
   readonly readCommitments: () => Promise<Commitments>;
   /** The rows that were inserted, updated or deleted since the server's statistics were reset. */
@@ -143,6 +175,8 @@ export const DatabaseQuestion = z.strictObject({
   question: z.object(ANSWERS).keyof(),
   /** For the question `wait`. */
   waitId: z.string().max(100).optional(),
+  /** For the question `updatesAround`. */
+  times: z.array(RecordTime).max(100).optional(),
 });
 export type DatabaseQuestion = z.infer<typeof DatabaseQuestion>;
 
@@ -161,6 +195,7 @@ export const ProbedDatabase = z.object({
   findDatabase: z.literal(true).optional(),
   /** Set if a database without a name can be found by the tables of this role. */
   role: z.string().optional(),
+  recordTime: RecordTimeColumn.optional(),
 });
 export type ProbedDatabase = z.infer<typeof ProbedDatabase>;
 

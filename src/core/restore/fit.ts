@@ -45,6 +45,8 @@ export interface Part {
   readonly role: string;
   /** The id of this component's only source. Default: every component that its role reads from. */
   readonly reads?: string | undefined;
+  /** It finds its place in any state of its source, so no invariant ties it to that source. */
+  readonly hasOwnRecords?: boolean | undefined;
   /** Possible states, the preferred one first. For a surviving component, the first is `stay`. */
   readonly states: readonly State[];
   /** Earlier restores of this part, also those that were undone. */
@@ -83,9 +85,11 @@ export type StateConflict =
 /** Whether an invariant between the roles of two components applies to this particular pair. */
 export const isPairCoveredByInvariant = (
   { withinNode }: Invariant,
-  lower: Pick<Part, 'node' | 'reads'>,
+  lower: Pick<Part, 'node' | 'reads' | 'hasOwnRecords'>,
   upper: Pick<Part, 'id' | 'node'>,
-): boolean => withinNode !== true || (lower.node === upper.node && (lower.reads ?? upper.id) === upper.id);
+): boolean =>
+  lower.hasOwnRecords !== true &&
+  (withinNode !== true || (lower.node === upper.node && (lower.reads ?? upper.id) === upper.id));
 
 /** Builds a link for each pair of components that an invariant compares. */
 export const buildReaderSourceLinks = (parts: readonly Part[], invariants: readonly Invariant[]): ReaderLink[] =>

@@ -117,7 +117,7 @@ export function listRestoredParts(plan: RestorePlan | { readonly parts: readonly
 export const listRestoredDatabases = (plan: Parameters<typeof listRestoredParts>[0]): ChosenPart[] =>
   listRestoredParts(plan).filter(({ role }) => role !== 'identities');
 
-export type PartRef = Pick<Part, 'id' | 'node' | 'role' | 'reads'>;
+export type PartRef = Pick<Part, 'id' | 'node' | 'role' | 'reads' | 'hasOwnRecords'>;
 
 /** Lists every pair of a reader and its source that an invariant compares. */
 export const listReaderSourcePairs = (

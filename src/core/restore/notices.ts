@@ -8,7 +8,16 @@ export const Notice = z.object({
     'PRUNING_WINDOW_PASSED',
     'PRUNING_NOT_CHECKED',
     'WALLET_USERS_MUST_WAIT',
+    'SYNCHRONIZER_REFUSES',
+    'CONTRACTS_EXPORTED',
+    'APP_KEPT',
+    'APP_RECORDS_LOST',
+    // Before it, or at the end
+    'APP_MUST_RECONCILE',
     // At the end
+    'APP_RESUMES',
+    'APP_OFFSET_UNKNOWN',
+    'APP_PAYMENTS_OFF',
     'APP_NOT_READING',
     'APP_NOT_CHECKED',
     'PRUNING_SUSPENDED',
@@ -20,9 +29,11 @@ export const Notice = z.object({
   ]),
   node: z.string(),
   message: z.string(),
-  /** For `APP_NOT_READING`: the app's component, and the offset at which it has stayed. */
+  /** For a notice about an app: its component, and the offset at which it has stayed, or after which it resumes. */
   component: z.string().optional(),
   offset: z.string().optional(),
+  /** For `APP_PAYMENTS_OFF`: the record time that the app must ingest before it pays again. */
+  until: z.string().optional(),
 });
 export type Notice = z.infer<typeof Notice>;
 

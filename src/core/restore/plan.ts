@@ -236,6 +236,8 @@ export interface PlanInput {
   readonly only?: string;
   /** Restore only these components, which are known to be consistent with all that are not restored. */
   readonly fitting?: readonly string[];
+  /** These components stay as they are, although their source goes back. */
+  readonly kept?: readonly string[];
   readonly digest: Digest;
 }
 
@@ -248,12 +250,13 @@ export function buildRestorePlan(input: PlanInput): RestorePlan {
   const { network, node, protocol, seq, slot, sealedAt } = manifest;
   const { returns, after } = input.protocol.restore;
   const absence = findIdentitiesAbsence(manifest);
-  const wanted = manifest.components.filter(({ component, role }) => {
+  const restorable = manifest.components.filter(({ component }) => input.kept?.includes(component) !== true);
+  const wanted = restorable.filter(({ component, role }) => {
     if (role === 'identities' && absence !== undefined) return false;
     return input.fitting?.includes(component) ?? component === (input.only ?? component);
   });
   if (wanted.length === 0) throw new NotInSet(input.only ?? '', formatSetId(node, seq));
-  if (input.fitting === undefined) assertNoSourceRestoredWithoutReader(manifest, wanted, input.protocol.laws);
+  if (input.fitting === undefined) assertNoSourceRestoredWithoutReader(restorable, wanted, input.protocol.laws);
   assertNoPartialVolume(manifest, wanted, input.targets);
 
   const losses = toLosses('SINCE_BACKUP', input.protocol.restore.loses);
@@ -341,12 +344,12 @@ type Part = Manifest['components'][number];
 
 /** Throws `PartialRestore` if a source would be rolled back without a component that reads it: that would fork. */
 function assertNoSourceRestoredWithoutReader(
-  manifest: Manifest,
+  components: readonly Part[],
   componentsToRestore: readonly Part[],
   invariants: readonly Invariant[],
 ): void {
   for (const { upper, lower } of invariants) {
-    const staying = manifest.components.find((part) => part.role === lower.role && !componentsToRestore.includes(part));
+    const staying = components.find((part) => part.role === lower.role && !componentsToRestore.includes(part));
     const restored = componentsToRestore.find(({ role }) => role === upper.role);
     if (staying !== undefined && restored !== undefined)
       throw new PartialRestore(restored.component, staying.component);

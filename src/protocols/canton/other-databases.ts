@@ -9,7 +9,7 @@ export const IgnoredDatabases = z.object({
 });
 
 export const TAKE_OR_IGNORE =
-  'Add each to the node’s `components` with `role: app`, or to its `ignoreDatabases` if it needs no backup.';
+  'Add each to the node’s `components` with `role: app` (docs/protocols/canton-apps.md), or to its `ignoreDatabases` if it needs no backup.';
 
 export const SUCCESSOR_ADVICE =
   'If they belong to a successor synchronizer, add them as in docs/protocols/synchronizer.md.';

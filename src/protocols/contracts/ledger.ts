@@ -59,6 +59,8 @@ export interface SetLedger<Node extends SetNode = SetNode> extends LedgerBase {
   describeAdditions?(node: Node, set: Pick<Manifest, 'facts'>, ports: NodePorts): Promise<string | undefined>;
   /** Those parts whose loss the config accepts. */
   listAcceptedLosses?(node: Node): readonly string[] | undefined;
+  /** The databases on the node's servers that need no backup. */
+  listIgnoredDatabases?(node: Node): readonly string[] | undefined;
   /** The counterparties whose differing commitments raise no alarm. */
   listMutedCounterparties?(node: Node): string[];
   /** What a restore needs, and no backup has. The recovery page names it, one line each. */
@@ -77,6 +79,10 @@ export interface SetLedger<Node extends SetNode = SetNode> extends LedgerBase {
   omitUncapturable?(node: Node, ports: NodePorts): Promise<Reduced<Node>>;
   /** Risks that the captures of a set have noted, one line each. `backup` warns of them. */
   listSetRisks?(node: Node, facts: Manifest['facts']): readonly string[];
+  /** By component: brings a small file up to date before `restore --only` writes it. `backups`: its own, and the newest. */
+  readonly fileCorrections?: Readonly<
+    Record<string, (bytes: Uint8Array, backups: readonly Manifest[]) => CorrectedFile>
+  >;
   /** What to do with a component that `restore --only` has written, one line each. Default: a general warning. */
   listFileSteps?(component: string, facts: Manifest['facts']): readonly string[] | undefined;
   /** Describes the facts that a set should have recorded from the network but is missing. One line each. */
@@ -116,4 +122,10 @@ export interface NodeCheck<Node extends SetNode = SetNode> {
   /** It writes, or exports keys, so only `doctor` runs it. */
   readonly isProbe?: boolean;
   run(node: Node, ports: NodePorts & { newestSet(): Promise<Manifest | undefined> }): Promise<readonly CheckFinding[]>;
+}
+
+export interface CorrectedFile {
+  readonly bytes: Uint8Array;
+  /** What was changed, or why the file may be outdated. */
+  readonly warning?: string;
 }

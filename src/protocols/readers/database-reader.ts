@@ -6,10 +6,12 @@ import { DatabaseUnavailable } from '#io/postgres/errors.ts';
 import { withDatabaseServer } from '#io/postgres/servers/database-server.ts';
 import { listUnprotectStatements } from '#io/postgres/servers/write-protection.ts';
 import { openSession } from '#io/postgres/sessions/session.ts';
+import type { Session } from '#io/postgres/sessions/session-port.ts';
 import { openSnapshotWithoutNotes } from '#io/postgres/sessions/snapshot.ts';
 import { queryCommitments } from '../canton/commitments.ts';
 import { queryIngestion } from '../canton/ingestion.ts';
 import { queryInventory, queryInventoryNotes } from '../canton/inventory.ts';
+import { queryRecordTimes, queryUpdatesAround } from '../canton/record-times.ts';
 import { querySynchronizers } from '../canton/synchronizers.ts';
 import { queryUsers } from '../canton/users.ts';
 import type { Protocol } from '../protocol.ts';
@@ -26,6 +28,10 @@ export function createDirectReader(
       await using snapshot = await openSnapshotWithoutNotes(parseConnection(source), { environment });
       return await work(snapshot.queryFacts);
     });
+  const inSession = async <T>(work: (session: Session) => Promise<T>): Promise<T> => {
+    await using session = await openSession(parseConnection(source), { environment });
+    return await work(session);
+  };
   return {
     readPositions: () => read((query) => query(positions.queries.concat(positions.processed?.query ?? []))),
     readWaitProgress: (waitId) => read((query) => query(restore.waits?.find(({ id }) => id === waitId)?.queries ?? [])),
@@ -34,10 +40,9 @@ export function createDirectReader(
     readNotes: () => read(queryInventoryNotes),
     readUsers: () => read(queryUsers),
     readIngestion: () => read(queryIngestion),
-    readCommitments: async () => {
-      await using session = await openSession(parseConnection(source), { environment });
-      return await queryCommitments(session);
-    },
+    readRecordTimes: (column) => inSession((session) => queryRecordTimes(session, column)),
+    readUpdatesAround: (times) => inSession((session) => queryUpdatesAround(session, times)),
+    readCommitments: () => inSession(queryCommitments),
     countChangedRows: async () => {
       const { database } = parseConnection(source);
       const rows = await withDatabaseServer(source, { environment }, (server) => server.countChangedRows(database));

@@ -7,6 +7,7 @@ import { RdsIdentifier } from '#core/snapshots/snapshots.ts';
 import type { EthereumNode } from './chain-node.ts';
 import { Deployment } from './deployment-schema.ts';
 import { common, DumpFrom, Postgres, ProbePlacement, Standby } from './node-fields.ts';
+import { Resumes } from './resumes.ts';
 import { Retention } from './retention.ts';
 import { Seconds } from './values.ts';
 
@@ -46,6 +47,9 @@ const Component = z
     role: z.string().min(1).optional(),
     reads: ComponentName.optional().describe(
       'The component that it reads from, such as participant-2. Default: every one that its role reads from',
+    ),
+    resumes: Resumes.optional().describe(
+      'For an application: whether it has records of its own. Default: it goes back with its participant',
     ),
     positions: Positions.optional().describe(
       'For RDS: user and database for reading positions, by `probe` and after a restore. The host comes from RDS',

@@ -115,7 +115,7 @@ test('the only free text of a node that stays readable is names, ids and paths',
     JSON.stringify(maskNode({ [name]: name === 'args' ? [secret] : secret })).includes('hunter2'),
   );
   // Add a new setting here only if it cannot hold a secret. Otherwise add it to `removeSecrets`.
-  const harmless = `audience binary clientId context databaseName datadir deployments dir env file files genesis holdDir ignoreDatabases keptElsewhere keyFile keyId mounts namespace
-    postgres postgresService project role scope secretsManager sslCert sslKey sslRootCert stackGroup stateFolder tools units user`;
+  const harmless = `audience binary clientId column context databaseName datadir deployments dir env file files genesis holdDir ignoreDatabases keptElsewhere keyFile keyId mounts namespace
+    postgres postgresService project role scope secretsManager sslCert sslKey sslRootCert stackGroup stateFolder synchronizerColumn table tools units user`;
   expect(readable.sort()).toEqual(harmless.split(/\s+/));
 });

@@ -165,6 +165,14 @@ const RELEASED: readonly Row[] = [
     { code: 'APP_NOT_CHECKED', node: 'bank', message: 'Look.' },
     'bank/app',
   ),
+  pin('app record times bank/app', '[{"recordTime":"7"}]', ledgers.APP_RECORD_TIMES, [{ recordTime: '7' }], 'bank/app'),
+  pin(
+    'app resumes bank/app',
+    '{"code":"APP_RESUMES","node":"bank","message":"Set it.","offset":"7"}',
+    ledgers.APP_RESUMPTION,
+    { code: 'APP_RESUMES', node: 'bank', message: 'Set it.', offset: '7' },
+    'bank/app',
+  ),
   pin('pruning decision bank/participant', 'null', ledgers.PRUNING_DECISION, null, 'bank/participant'),
   pin(
     'pruning decision bank/participant',

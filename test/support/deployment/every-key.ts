@@ -230,7 +230,12 @@ export const DEPLOYABLE: readonly object[] = [
         positions: { url, databaseName: 'app', password: createSecret(), sslRootCert: './ca.pem' },
         replication: { mode: 'none' },
       },
-      app: { role: 'app', reads: 'participant', rds: 'app-db' },
+      app: {
+        role: 'app',
+        reads: 'participant',
+        rds: 'app-db',
+        resumes: { by: 'record-time', table: 'ingested', column: 'at', synchronizerColumn: 'id', paymentTtl: '1 hour' },
+      },
       participant: {
         replication: { mode: 'synchronous', standby: { url: 'postgres://backup@standby.example.com/participant' } },
         postgres: {

@@ -141,7 +141,7 @@ export const formatCheckedSteps = (steps: readonly CheckedStep[], render: Render
         ...formatTable(
           steps.map(({ title, state, detail }) => [
             `  ${STATES[state]}`,
-            state === 'not-done' && detail ? `${title}: ${render(detail)}` : title,
+            state !== 'unknown' && detail ? `${title}: ${render(detail)}` : title,
           ]),
         ),
       ];

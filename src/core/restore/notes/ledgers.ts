@@ -1,5 +1,5 @@
 import * as z from 'zod';
-import { PruningSchedule } from '../../aws/probe.ts';
+import { PruningSchedule, RecordTime } from '../../aws/probe.ts';
 import { Notice } from '../notices.ts';
 import {
   defineNote,
@@ -48,6 +48,12 @@ export const APP_OFFSET_TO_REACH = defineNoteFamily('app target ', OFFSET);
 
 /** By an app's database: why the run has continued without seeing it read the ledger. */
 export const APP_READING_PROBLEM = defineNoteFamily('app problem ', jsonOf(Notice));
+
+/** By the database of an app with its own records: how far it had ingested before its participant's start. */
+export const APP_RECORD_TIMES = defineNoteFamily('app record times ', jsonOf(z.array(RecordTime)));
+
+/** By the database of such an app: the offset at which it resumes, or why that is not known. */
+export const APP_RESUMPTION = defineNoteFamily('app resumes ', jsonOf(Notice));
 
 const Digits = z.string().regex(/^\d+$/);
 

@@ -41,6 +41,14 @@ export interface LedgerNeeds {
   readonly listFindings: (run: RunState) => Promise<RunFindings>;
 }
 
+/** What the start of a node needs for readers that the recovery does not start. A failover and an undo take it too. */
+export interface OutsideStart {
+  readonly before: readonly Step[];
+  /** When the ledger moves again. */
+  readonly after: readonly Step[];
+  readonly listFindings: (run: RunState) => Promise<RunFindings>;
+}
+
 /** A plan that has no components, so that no kind restores it. */
 export type OwnPlan = Exclude<AnyPlan, RestorePlan>;
 
@@ -79,6 +87,7 @@ export interface RestoreLedger {
     all: readonly RecoveredNode[],
     plan: Pick<RestorePlan, 'createdAt'>,
   ) => Step[];
+  readonly buildOutsideStart?: (node: RecoveredNode) => OutsideStart;
   readonly groups?: GroupRules;
   readonly ordering?: OrderingRules;
   /** What the ledger's other backups show to be missing after a restore. */

@@ -16,6 +16,8 @@ export interface RestorePlanRequest extends ClientOverrides, PointOptions, RdsOp
   readonly only?: string;
   /** Lost nodes, or databases as `node/component`. Plans the whole network. */
   readonly lost?: readonly string[];
+  /** The databases with their own records that the name of their node does not stand for. Default: `addKeptParts`. */
+  readonly kept?: readonly string[];
   /** With `lost`: plan the others even if no set fits for some components. */
   readonly withRepairs?: boolean;
   readonly accept?: readonly AcceptableHazard[];

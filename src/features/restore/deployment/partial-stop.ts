@@ -1,11 +1,21 @@
 import { listPlannedPeerHelp } from '#core/restore/peer-help.ts';
 import type { Command } from '#core/restore/plan.ts';
 import { byHand } from '#core/restore/steps.ts';
+import { listComponentsWithOwnRecords } from '#protocols/schema/resumes.ts';
 import type { RecoveredNode } from './node.ts';
 
 const RUNNING_ROLES = ['participant', 'mediator', 'sequencer'];
 
-/** While a sequencer catches up from its peers, the other sequencers and the members in its node keep running. */
+/** Such an application is no part of the node's deployment. */
+export function restoresOnlyOwnRecords({ config, parts }: RecoveredNode): boolean {
+  const apps = listComponentsWithOwnRecords(config);
+  return apps.length > 0 && parts.every(({ component }) => apps.includes(component));
+}
+
+/**
+ * While a sequencer catches up from its peers, the other sequencers and the members in its node keep running. So does
+ * the participant of an application with its own records.
+ */
 export function keepOthersRunning(node: RecoveredNode): RecoveredNode {
   const catchesUp = listPlannedPeerHelp(node.sets.map(({ plan }) => plan)).size > 0;
   const restored = node.parts.map(({ component }) => component);
@@ -13,7 +23,8 @@ export function keepOthersRunning(node: RecoveredNode): RecoveredNode {
     ([component, { role = component }]) => RUNNING_ROLES.includes(role) && !restored.includes(component),
   );
 
-  return catchesUp && hasOthers ? { ...node, deployment: {}, control: undefined, keepsOthersRunning: true } : node;
+  const isPartial = (catchesUp && hasOthers) || restoresOnlyOwnRecords(node);
+  return isPartial ? { ...node, deployment: {}, control: undefined, keepsOthersRunning: true } : node;
 }
 
 /** What stops and starts, for a title: the node, or those of its components. */

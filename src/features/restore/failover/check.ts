@@ -110,7 +110,7 @@ async function inspectPromotedPart(
 ): Promise<
   { readonly since: number; readonly successor: Successor; readonly waits: NetworkComparison['waits'] } | string
 > {
-  const { id, node, role, reads, config } = part;
+  const { id, node, role, reads, hasOwnRecords, config } = part;
   const environment = ctx.childEnv;
   try {
     const source = await findSourceByAddress(ctx, part, to);
@@ -123,7 +123,8 @@ async function inspectPromotedPart(
     const planned = { waits: listPostRollbackWaits([part]), toleranceSeconds };
     const waits = await queryWaitProgress(planned, part, database, Math.min(since, promotedBy));
     const starting = { part, reading, isMoved: true, reader: database };
-    return { since, waits, successor: { id, node, role, reads, at: ctx.clock.now().getTime(), reading, starting } };
+    const at = ctx.clock.now().getTime();
+    return { since, waits, successor: { id, node, role, reads, hasOwnRecords, at, reading, starting } };
   } catch (error) {
     if (!(error instanceof LedgerholdError)) throw error;
     return `${id}: ${error.message}`;

@@ -128,8 +128,8 @@ export interface SurvivingComponent extends Successor {
 }
 
 export async function tryReadSurvivorPosition(ctx: Context, part: ConfiguredPart): Promise<SurvivingComponent> {
-  const { id, node, role, reads, config, component } = part;
-  const known = { id, node, role, reads, at: ctx.clock.now().getTime() };
+  const { id, node, role, reads, hasOwnRecords, config, component } = part;
+  const known = { id, node, role, reads, hasOwnRecords, at: ctx.clock.now().getTime() };
   const toUnreadableSurvivor = (reason: string, remedy: string): SurvivingComponent => ({
     ...known,
     reading: { status: 'unknown', reason },

@@ -12,6 +12,7 @@ import { findLog } from '../kinds/kinds.ts';
 import { getLogKey, type Points, resolveRestorePoints } from '../kinds/points.ts';
 import { applyDefaultNode, resolveSurveyOptions, surveyWholeNode } from '../survey/choose-set.ts';
 import { loadGroupRules } from '../survey/group-rules.ts';
+import { addKeptParts, omitKeptParts } from '../survey/kept.ts';
 import { type ConfiguredPart, listConfiguredDatabasesWithInvariants, listInvariants } from '../survey/parts.ts';
 import { chooseRecovery } from './choose.ts';
 import { markOwnVault } from './own-vault.ts';
@@ -20,9 +21,10 @@ import { getRestoreSettings } from './set-warnings.ts';
 /** A plan that a second person must approve stays as it is. */
 export const mayReviewPoints = ({ config }: Context): boolean => (config.restore?.people ?? 1) === 1;
 
-export function listChosenParts(ctx: Context, { lost, node, set }: RestorePlanRequest): ConfiguredPart[] {
+export function listChosenParts(ctx: Context, request: RestorePlanRequest): ConfiguredPart[] {
+  const { lost, node, set } = request;
   const names = lost ?? [node ?? set?.split('/')[0]];
-  return listConfiguredDatabasesWithInvariants(ctx).filter(
+  return omitKeptParts(listConfiguredDatabasesWithInvariants(ctx), request).filter(
     (part) => names.includes(part.id) || names.includes(part.node),
   );
 }
@@ -39,7 +41,7 @@ export async function chooseSavedRoute(base: VaultContext, given: RestorePlanReq
   const ctx = mayUseLogs ? findConfiguredContext(base) : undefined;
   if (ctx === undefined) return given;
 
-  const named = await applyDefaultNode(ctx, vault === undefined ? given : { ...given, vault });
+  const named = await addKeptParts(ctx, await applyDefaultNode(ctx, vault === undefined ? given : { ...given, vault }));
   const parts = listChosenParts(ctx, named);
   const request = await markOwnVault(ctx, named, parts);
   if (namesRoute(ctx, request)) return request;

@@ -5,6 +5,7 @@ import type { RestorePlanRequest } from '../contracts/request.ts';
 import { assertOptions } from '../kinds/kinds.ts';
 import { listChainNames } from '../ledgers/own-restore.ts';
 import { applyDefaultNode, assertSetBelongsToNode } from '../survey/choose-set.ts';
+import { addKeptParts } from '../survey/kept.ts';
 import { suggestArchives } from './archive-advice.ts';
 import { findArchivedLoss } from './network/log-survey.ts';
 import { planNetworkRestore } from './network/plan.ts';
@@ -24,8 +25,9 @@ export const planRestore = (base: VaultContext, request: RestorePlanRequest): Pr
     : planAndWrite(base, request);
 
 async function planAndWrite(ctx: VaultContext, originalRequest: RestorePlanRequest): Promise<RestorePlanResult> {
-  const request = await applyDefaultNode(ctx, await selectSingleLostNode(ctx, originalRequest));
-  assertSetBelongsToNode(request.node, request.set);
+  const named = await applyDefaultNode(ctx, await selectSingleLostNode(ctx, originalRequest));
+  assertSetBelongsToNode(named.node, named.set);
+  const request = await addKeptParts(ctx, named);
   const configured = findConfiguredContext(ctx);
   assertOptions(request, configured?.config);
   const archived = configured && request.at !== undefined ? findArchivedLoss(configured, request) : undefined;

@@ -134,13 +134,17 @@ async function openPlanning(
 
 async function buildSetPlan(
   planning: NodePlanning,
-  { only, at }: RestorePlanRequest,
+  request: RestorePlanRequest,
   { backup, accepted, passedOver, byLog, fitting, peerHelp }: ChosenSet,
   now: Date,
 ): Promise<RestorePlan> {
   const { ctx, vault, set } = planning;
+  const { only, at } = request;
   const wanted: readonly string[] | undefined = fitting ?? (only === undefined ? undefined : [only]);
-  const lacking = await reportWhatStatusHolds(planning, backup, wanted);
+  const configured = Object.keys(planning.node?.node.components ?? {});
+  const kept = configured.filter((name) => request.kept?.includes(`${set.manifest.value.node}/${name}`));
+  const others = kept.length === 0 ? undefined : configured.filter((name) => !kept.includes(name));
+  const lacking = await reportWhatStatusHolds(planning, backup, wanted ?? others);
   const parts = await chooseTargets(planning);
   const restored = (await findChangesSinceBackup(ctx, vault, set.manifest.value, planning.node)).filter(
     ({ component }) => wanted?.includes(component) ?? true,
@@ -167,6 +171,7 @@ async function buildSetPlan(
     accepted: [...accepted],
     protocol: getProtocol(set.manifest.value.protocol),
     ...(fitting && { fitting }),
+    kept,
   };
   let built = addPeerHelp(await buildContinuablePlan(input, only, planning), peerHelp);
   if (byLog && at === 'latest') built = markAsToLogEnd(built);

@@ -12,9 +12,11 @@ import { markOwnVault } from '../plan/own-vault.ts';
 import type { RestorePlanResult } from '../plan/plan.ts';
 import { planRestore } from '../plan/plan.ts';
 import { formatPartId } from '../shared/wording.ts';
+import { addKeptParts } from '../survey/kept.ts';
 
 /** Plans the route that loses least, and resolves to the plan's file: the archived log, unless a backup is named. */
-export async function planBestRoute(ctx: Context, choice: RestorePlanRequest): Promise<string> {
+export async function planBestRoute(ctx: Context, given: RestorePlanRequest): Promise<string> {
+  const choice = await addKeptParts(ctx, given);
   const parts = listChosenParts(ctx, choice);
   // Downloading every dump twice would double the outage. A folder is read fast.
   const isLocal = ctx.filledView === undefined && (await ctx.openVault()).url.startsWith('file:');

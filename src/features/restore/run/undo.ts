@@ -78,7 +78,7 @@ export async function buildUndo(source: StepSource, loaded: LoadedPlan): Promise
   const compare = ({ ctx }: Pick<Run, 'ctx'>) =>
     compareNetworkPositions(ctx, { parts: listRestoredDatabases(plan), waits: [] }, []);
   const down = nodes.toReversed().map((node) => ({ ...requireDown(node), isPartial: true }));
-  const { start, moving } = buildStartupSteps(returned, plan);
+  const { start, moving, listFindings } = buildStartupSteps(returned, plan);
   const neighbors = buildUndoNeighborGuards({ nodes });
   const summary = `Undo the recovery of ${names.join(', ')}: give the old databases their names again, and start on them. The restored databases are kept.`;
   const copies = new Set(nodePlans.flatMap(listRdsTargets).map(([, { beside }]) => beside));
@@ -106,6 +106,7 @@ export async function buildUndo(source: StepSource, loaded: LoadedPlan): Promise
       ...guardSteps(returned.map(requireAlive), backups.resume),
     ],
     after: [...copies].map((name) => `If ${name} exists, nothing uses it, and it costs money.`),
+    listFindings,
   };
 }
 

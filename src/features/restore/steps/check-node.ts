@@ -101,7 +101,11 @@ function listUnseen(parts: readonly ConfiguredPart[], orderOnly: readonly string
     invariants.some(({ upper, withinNode }) => withinNode && upper.role === role),
   );
   return [
-    ...orderOnly.map((id) => `The position of ${id}. It must be restored to an earlier time than what it reads from.`),
+    ...orderOnly.map((id) =>
+      parts.some((part) => part.id === id && part.hasOwnRecords === true)
+        ? `The offset of ${id}. Keep it stopped until you have looked that up by its last record time.`
+        : `The position of ${id}. It must be restored to an earlier time than what it reads from.`,
+    ),
     ...sources.map(({ id }) => `Readers of ${id} that are not in the config. None may be ahead of it.`),
     'Whether a synchronizer outside the config has pruned events that this node still needs.',
     'Keys, packages and users that were added after the restored time. Add them again.',

@@ -62,8 +62,9 @@ export async function buildDatabaseRecovery(source: StepSource, plan: DatabasePl
   const groups = await buildGroupSteps(source, plan, nodes);
   const late = listLateWriteConditions(recovering);
   const neighbors = buildNeighborGuards(recovering, collect(kinds, 'stop'));
+  const startup = buildStartupSteps(nodes, plan);
 
-  const steps = listSteps({ ...recovering, backups, needs, kinds, groups, late, neighbors });
+  const steps = listSteps({ ...recovering, backups, needs, kinds, groups, late, neighbors, startup });
   const { after, listSettled } = selectClosingItems(plan.advice, nodes, steps);
   const { summary, loses, overview, cleanUp } = summarizeRecovery(recovering);
   const notices = collect(needs, 'notices');
@@ -99,7 +100,7 @@ export async function buildDatabaseRecovery(source: StepSource, plan: DatabasePl
     cleanUp,
     probedSets: nodes.flatMap((node) => (node.config?.probe === undefined ? [] : node.sets.map((set) => set.plan))),
     listSettled,
-    listFindings: combineFindings([...needs, ...kinds]),
+    listFindings: combineFindings([startup, ...needs, ...kinds]),
   };
 }
 
@@ -111,13 +112,14 @@ interface Contributions extends Recovering {
   readonly groups: GroupSteps;
   readonly late: ReturnType<typeof listLateWriteConditions>;
   readonly neighbors: ReturnType<typeof buildNeighborGuards>;
+  readonly startup: ReturnType<typeof buildStartupSteps>;
 }
 
 /** The order of a recovery. Each row has steps, and the conditions that must hold before each of them. */
 function listSteps(all: Contributions): Step[] {
   const { source, plan, sets, nodes, backups, needs, kinds, groups } = all;
   const guard = listGuards(all);
-  const { start, moving } = buildStartupSteps(nodes, plan);
+  const { start, moving } = all.startup;
 
   const versions = collect(needs, 'version').map((step): Step => ({ ...step, phase: 'check' }));
   const stops = nodes.toReversed().map(buildStopStep);

@@ -40,7 +40,7 @@ export async function buildFailoverRecovery(source: StepSource, plan: FailoverPl
   const names = nodes.map(({ name }) => name);
   const backups = await buildBackupSteps(source, plan, names);
   const { verify, promote } = buildPromotionSteps(ctx, plan, standbys);
-  const { start, moving } = buildStartupSteps(nodes, plan);
+  const { start, moving, listFindings } = buildStartupSteps(nodes, plan);
   const needs = await buildLedgerNeeds(source, plan, nodes);
   const notices = needs.flatMap((each) => each.notices);
   const down = nodes.toReversed().map(requireDown);
@@ -84,7 +84,7 @@ export async function buildFailoverRecovery(source: StepSource, plan: FailoverPl
       'Give each new primary a standby. An old server may come back only as one, after pg_rewind or pg_basebackup.',
     ],
     listSettled: closing.listSettled,
-    listFindings: combineFindings(needs),
+    listFindings: combineFindings([{ listFindings }, ...needs]),
   };
 }
 

@@ -3,12 +3,13 @@ import { COMPARED_POSITION, RESTARTED_AT, RESTORED_AT } from '#core/restore/note
 import type { StepCheck } from '#core/restore/steps.ts';
 import { byHand, cannotTell, DONE, notDone } from '#core/restore/steps.ts';
 import { GENERATION_ROLES, isOfEndedGeneration, isOutOfService } from '#core/sets/generations.ts';
-import type { Reading } from '#core/sets/positions.ts';
+import { isOrderOnly, type Reading } from '#core/sets/positions.ts';
 import type { Context } from '../../shared/context.ts';
 import type { RunState, Step } from '../contracts/recovery.ts';
 import { checkDeploymentUp } from '../deployment/control.ts';
 import type { RecoveredNode } from '../deployment/node.ts';
 import { openRestoredDatabases } from '../deployment/node.ts';
+import { restoresOnlyOwnRecords } from '../deployment/partial-stop.ts';
 import { isDoneByHand } from '../shared/confirmations.ts';
 import { ignoreOutOfReach } from '../shared/unread.ts';
 
@@ -109,12 +110,13 @@ async function checkMoving(run: RunState, node: RecoveredNode, all: readonly Rec
   if (ordering.state !== 'done') return ordering;
 
   const positions = await readPositions(ctx, node);
-  if (positions.length === 0) return cannotTell('its positions cannot be read');
+  if (positions.every(({ reading }) => isOrderOnly(reading))) return cannotTell('its positions cannot be read');
   const since = getStartTime(run, node);
   const readings = positions.map(({ reading }) => reading);
   const withMembers = [...readings, ...(await readOtherParticipants(ctx, node, all))];
   for (const { id, role, reading, sum, time } of positions) {
-    if (isOutOfService(reading, readings) || isOfEndedGeneration(reading, withMembers)) continue;
+    if (isOrderOnly(reading) || isOutOfService(reading, readings) || isOfEndedGeneration(reading, withMembers))
+      continue;
     if (!notes.has(COMPARED_POSITION, id)) return cannotTell(`the position of ${id} before its start is not known`);
     if (time !== undefined && time > since) continue;
     if (role === 'mediator') {
@@ -135,7 +137,7 @@ export const describeUnseenMediators = (nodes: readonly RecoveredNode[]): string
     .map(({ name }) => `Only a transaction, such as health.ping, shows that the mediator of ${name} confirms again.`);
 
 export function buildMovingSteps(node: RecoveredNode, all: readonly RecoveredNode[]): Step[] {
-  if (!hasPositions(node)) return [];
+  if (!hasPositions(node) || restoresOnlyOwnRecords(node)) return [];
   return [
     {
       id: `moving-${node.name}`,

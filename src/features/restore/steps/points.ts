@@ -22,6 +22,7 @@ import type { RestorePlanRequest } from '../contracts/request.ts';
 import { findLog } from '../kinds/kinds.ts';
 import { findSameRecovery, resolveRestorePoints } from '../kinds/points.ts';
 import { formatPartId } from '../shared/wording.ts';
+import { omitKeptParts } from '../survey/kept.ts';
 import { type ConfiguredPart, listConfiguredDatabasesWithInvariants, listInvariants } from '../survey/parts.ts';
 import { isWrittenSince, readWriteMark } from './write-marks.ts';
 
@@ -131,8 +132,11 @@ export function describeReview(ctx: Context, plan: DatabasePlan, choice: PointCh
   const all = listConfiguredDatabasesWithInvariants(ctx);
   const request = { ...choice, stage: 'stopped' } as const;
   if (plan.node !== undefined) {
-    const parts = all.filter(({ node }) => node === plan.node);
-    return { parts, lost: new Set(parts.map(({ id }) => id)), request: { ...request, node: plan.node } };
+    const own = all.filter(({ node }) => node === plan.node);
+    const planned = plan.parts.map(formatPartId);
+    const kept = own.filter(({ id, hasOwnRecords }) => hasOwnRecords && !planned.includes(id)).map(({ id }) => id);
+    const parts = omitKeptParts(own, { kept });
+    return { parts, lost: new Set(parts.map(({ id }) => id)), request: { ...request, node: plan.node, kept } };
   }
   const lost = new Set(plan.parts.filter((part) => part.choice.kind !== 'stay').map(formatPartId));
   const affected = addTransitiveReaders(all, listInvariants(all), lost);

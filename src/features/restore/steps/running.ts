@@ -10,13 +10,14 @@ import { type PostgresSource } from '#io/postgres/connection.ts';
 import { LoginRefused, WrongPassword } from '#io/postgres/errors.ts';
 import { admitsNoClient, isRoleMissing } from '#io/postgres/failures.ts';
 import type { DatabaseClient } from '#io/postgres/servers/clients.ts';
+import { listComponentsWithOwnRecords } from '#protocols/schema/resumes.ts';
 import { openRdsDatabase } from '../../shared/databases/database-readers.ts';
 import { findRdsTarget, toRdsComponent } from '../../shared/databases/rds-database.ts';
 import type { RunCondition, RunState, Step } from '../contracts/recovery.ts';
 import { isInUse, mayBeNode, requireNoOtherClients } from '../deployment/clients.ts';
 import { checkDeploymentDown, defineStopStep } from '../deployment/control.ts';
 import { findSetOf, listClients, openRestoredDatabases, type RecoveredNode } from '../deployment/node.ts';
-import { describeStopped, listPartialDirections } from '../deployment/partial-stop.ts';
+import { describeStopped, listPartialDirections, restoresOnlyOwnRecords } from '../deployment/partial-stop.ts';
 import { RESTORE_KINDS } from '../kinds/kinds.ts';
 import { isDoneByHand } from '../shared/confirmations.ts';
 import { resolveSourcesWithSuperuserLogin } from '../shared/sources.ts';
@@ -192,6 +193,8 @@ async function checkRestoredInUse(run: RunState, node: RecoveredNode): Promise<S
     node.config === undefined || Object.hasOwn(node.config.components, component);
   const isInRds = (component: string) => isDatabase(component) && node.prepared?.databases.has(component) !== true;
 
+  const startedLater = restoresOnlyOwnRecords(node) ? [] : listComponentsWithOwnRecords(node.config);
+
   const problems: string[] = [];
   for (const { component } of node.parts.filter((each) => isInRds(each.component))) {
     const id = `${node.name}/${component}`;
@@ -201,7 +204,8 @@ async function checkRestoredInUse(run: RunState, node: RecoveredNode): Promise<S
       continue;
     }
     const clients = (await restored.listClients()).filter(mayBeNode).map(({ text }) => text);
-    if (clients.length === 0) problems.push(`nothing is connected to the database of ${component}`);
+    if (clients.length === 0 && !startedLater.includes(component))
+      problems.push(`nothing is connected to the database of ${component}`);
     const { name, writers = [] } = (await findOldWriters(run, node, component)) ?? {};
     // Just after the renames, both names may still lead to the same server.
     const others = writers.filter((text) => !clients.includes(text));

@@ -1,10 +1,12 @@
 import type { Command, RestorePlan } from '#core/restore/plan.ts';
 import { byHand, guardSteps } from '#core/restore/steps.ts';
+import type { OutsideStart } from '../contracts/ledger.ts';
 import type { Step } from '../contracts/recovery.ts';
 import { commandsOrPerson } from '../deployment/control.ts';
 import { listReadableParts, type RecoveredNode } from '../deployment/node.ts';
 import { describeStopped, listPartialDirections } from '../deployment/partial-stop.ts';
 import { requireNoLeftover, requireNotBegun } from '../shared/conditions.ts';
+import { combineFindings } from './ledger-needs.ts';
 import { buildMovingSteps, isCantonNode } from './moving.ts';
 import { checkStarted, isPartlyRunning, requireNoOtherCopy, requireRunning } from './running.ts';
 import { holdLaterNodes } from './stay-down.ts';
@@ -15,14 +17,19 @@ export const START_ALONE = byHand('start only the participant, and keep its apps
 export function buildStartupSteps(
   nodes: readonly RecoveredNode[],
   plan: Pick<RestorePlan, 'createdAt'>,
-): Record<'start' | 'moving', Step[]> {
+): Record<'start' | 'moving', Step[]> & Pick<OutsideStart, 'listFindings'> {
+  const outside = nodes.flatMap((node) => node.ledger.buildOutsideStart?.(node) ?? []);
   const start = nodes.flatMap((node, index) => {
     const steps = node.ledger.buildStart?.(node, nodes, plan) ?? buildUsualStart(node).steps;
     return holdLaterNodes(steps, nodes.slice(index + 1), nodes);
   });
   const running = nodes.map((node) => requireRunning(node));
   const moving = nodes.flatMap((node) => buildMovingSteps(node, nodes));
-  return { start, moving: guardSteps(running, moving) };
+  return {
+    start: [...outside.flatMap(({ before }) => before), ...start],
+    moving: guardSteps(running, [...moving, ...outside.flatMap(({ after }) => after)]),
+    listFindings: combineFindings(outside),
+  };
 }
 
 /** How a node starts if it lacks nothing. */

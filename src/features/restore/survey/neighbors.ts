@@ -12,6 +12,7 @@ import { DOWN_STATUSES } from '#core/snapshots/rds.ts';
 import { mapConcurrent } from '#io/async/map-concurrent.ts';
 import { sha256 } from '#io/crypto/digest.ts';
 import { parseConnection } from '#io/postgres/connection.ts';
+import { listComponentsWithOwnRecords } from '#protocols/schema/resumes.ts';
 import {
   askRdsAddress,
   openDatabase,
@@ -163,9 +164,11 @@ export function queryHostedNeighbors(
   const logins: Login[] = [];
   const identities = nodes.flatMap(({ backup }) => listIdentities(backup));
   for (const { prepared } of nodes) {
-    const all = listHostedDatabases(prepared);
     // Two addresses with one stanza or volume are one server.
     const getStorage = (name: string) => getStorageKey(prepared.node, name);
+    // A plan means to keep these, so on a server that goes back they count like the databases of others.
+    const kept = listComponentsWithOwnRecords(prepared.node).filter((name) => getStorage(name) === undefined);
+    const all = listHostedDatabases(prepared).filter(({ component }) => !kept.includes(component));
     const storages = all.flatMap((each) => (each.server === server ? (getStorage(each.component) ?? []) : []));
     const here = all.filter((each) => each.server === server || storages.includes(getStorage(each.component) ?? ''));
 

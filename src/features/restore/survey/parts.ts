@@ -12,6 +12,7 @@ import { type PostgresSource, parseConnection } from '#io/postgres/connection.ts
 import { openSnapshotWithoutNotes } from '#io/postgres/sessions/snapshot.ts';
 import { createValidatingPositionReader } from '#protocols/readers/position-reader.ts';
 import { getProtocol, getSetLedger } from '#protocols/registry.ts';
+import { hasOwnRecords } from '#protocols/schema/resumes.ts';
 import { NotADocument, UnknownFormat } from '#vault/logs/documents.ts';
 import { findNewestSetSeq, readManifest } from '#vault/logs/manifests.ts';
 import type { LoadedConfig } from '../../shared/config.ts';
@@ -34,13 +35,14 @@ export const listConfiguredDatabasesWithInvariants = (
 ): ConfiguredPart[] =>
   selectLedgerNodes(config, restored).flatMap((node) => {
     if (isChainNode(node) || getProtocol(node.protocol).laws.length === 0) return [];
-    return Object.entries(node.components).map(([component, { role = component, reads }]) => ({
+    return Object.entries(node.components).map(([component, { role = component, reads, resumes }]) => ({
       id: `${node.name}/${component}`,
       node: node.name,
       component: ComponentName.parse(component),
       role,
       config: node,
       reads: reads && `${node.name}/${reads}`,
+      ...(hasOwnRecords({ resumes }) && { hasOwnRecords: true }),
     }));
   });
 

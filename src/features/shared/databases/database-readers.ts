@@ -85,6 +85,8 @@ export function openRdsDatabase(ctx: ReaderContext, part: RdsComponent, selector
     readNotes: () => ask((reader) => reader.readNotes()),
     readUsers: () => ask((reader) => reader.readUsers()),
     readIngestion: () => ask((reader) => reader.readIngestion()),
+    readRecordTimes: (column) => ask((reader) => reader.readRecordTimes(column)),
+    readUpdatesAround: (times) => ask((reader) => reader.readUpdatesAround(times)),
     readCommitments: () => ask((reader) => reader.readCommitments()),
     countChangedRows: () => ask((reader) => reader.countChangedRows()),
     listClients: () => ask((reader) => reader.listClients()),

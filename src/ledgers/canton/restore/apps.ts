@@ -6,6 +6,7 @@ import type { Context } from '#features/shared/context.ts';
 import { openDatabase } from '#features/shared/databases/database-readers.ts';
 import { DatabaseNotReadable } from '#io/postgres/errors.ts';
 import { groupAppsByParticipant } from '#protocols/canton/ingestion.ts';
+import type { Resumes } from '#protocols/schema/resumes.ts';
 import type { ReadingResult } from '#protocols/shared/tables.ts';
 
 /** A database of a recovered node. Unlike the node's `parts`, it may also have survived. */
@@ -13,6 +14,7 @@ export interface NodeDatabase {
   readonly component: string;
   readonly role: string;
   readonly reads?: string | undefined;
+  readonly resumes?: Resumes | undefined;
   readonly hasLogin: boolean;
   /** It has a `postgres` address. The login of a database in RDS only reads. */
   readonly mayWrite: boolean;
@@ -31,6 +33,7 @@ export function listParticipantApps({ config, parts }: RecoveredNode): Participa
     component,
     role,
     reads,
+    resumes: source.resumes,
     hasLogin: (source.postgres ?? source.positions) !== undefined,
     mayWrite: source.postgres !== undefined,
   }));

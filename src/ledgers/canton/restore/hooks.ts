@@ -3,6 +3,7 @@ import { buildCatchUpSteps } from './catch-up.ts';
 import { watchTestedSequencers } from './drill/ordering-test.ts';
 import { synchronizerRules } from './groups.ts';
 import { buildCantonNeeds } from './needs.ts';
+import { buildOwnRecordsSteps } from './own-records.ts';
 import { buildSpliceNeeds } from './splice.ts';
 import { buildComposeOfflineStart } from './splice-offline.ts';
 import { checkOrdering, listOrderingConditions, noteRestoredBlocks, withSequencers } from './steps/ordering.ts';
@@ -24,6 +25,7 @@ export const cantonRestore: RestoreLedger = {
     const offline = node.protocol.name === 'splice' ? buildComposeOfflineStart(node) : undefined;
     return buildStartSteps(node, all, catchUp, offline);
   },
+  buildOutsideStart: buildOwnRecordsSteps,
   groups: synchronizerRules,
   ordering: {
     findProblems: findOrdererProblems,

@@ -47,6 +47,7 @@ export async function discoverCanton(
       const settings = {
         ...((database.isAddedApp || (!isSplice && component !== database.role)) && { role: database.role }),
         ...(!isSplice && source !== undefined && { reads: nameComponent(source, group) }),
+        ...(database.resumes?.['by'] !== undefined && { resumes: database.resumes }),
         postgres: toPostgresConfig(ctx, database.url, request.via, (password) =>
           addSecret(files, `${name}-${component}`, password),
         ),

@@ -18,6 +18,7 @@ import {
   type Recognized,
   recognizeDatabase,
 } from '#protocols/canton/recognize.ts';
+import { askHowAppResumes, type ResumesSetting } from './own-records.ts';
 
 export interface DiscoveredDatabase extends Recognized {
   readonly name: string;
@@ -26,6 +27,7 @@ export interface DiscoveredDatabase extends Recognized {
   readonly major: number;
   /** An app that is not one of Splice, and does not name its participant. */
   readonly isAddedApp?: true;
+  readonly resumes?: ResumesSetting | undefined;
 }
 
 interface Inspected extends DiscoveredDatabase {
@@ -40,6 +42,7 @@ interface Inspected extends DiscoveredDatabase {
 interface Other extends Inspected {
   /** It is a known app, or an address names it. */
   readonly isApp: boolean;
+  readonly isKnown: boolean;
 }
 
 const ADDED_APP = {
@@ -121,13 +124,18 @@ async function chooseApps(
 ): Promise<Inspected[]> {
   const participants = inspected.filter(({ role }) => role === 'participant');
   const apps = new Map<string, Inspected>();
-  for (const app of others.filter(({ isApp }) => isApp)) {
+  // Each address of a server finds all its databases, but names only one.
+  const unique = [...Map.groupBy(others, ({ key }) => key).values()];
+  for (const app of unique.flatMap((same) => same.find(({ isApp }) => isApp) ?? same.slice(0, 1))) {
     const near = participants.filter(({ server }) => server === app.server);
     const [owner, second] = new Set((near.length > 0 ? near : participants).map(({ identity }) => identity));
     if (!owner || second !== undefined || !chosen.some(({ identity }) => identity === owner)) continue;
+
+    const resumes = app.isKnown ? undefined : await askHowAppResumes(ctx, { ...app, isNamed: app.isApp }, via);
+    if (!app.isApp && resumes === undefined) continue;
     try {
       await assertReadable(ctx, app.url, via, app.major);
-      apps.set(app.key, { ...app, readsFrom: [owner] });
+      apps.set(app.key, { ...app, readsFrom: [owner], resumes });
     } catch (error) {
       if (!(error instanceof DatabaseNotReadable)) throw error;
       ctx.report({ type: 'warning', message: `${error.message}. ${error.remedy}` });
@@ -267,8 +275,9 @@ async function inspectServer(ctx: DiscoveryContext, address: string, via: string
     if (recognized) found.push({ ...recognized, ...place });
     if (recognized || !facts || !mayNeedBackup({ name, comment })) continue;
 
+    const isKnown = isKnownApp(name, facts);
     if (isUninitializedNode(name, facts)) uninitialized.push(name);
-    else others.push({ ...ADDED_APP, ...place, isApp: name === database || isKnownApp(name, facts) });
+    else others.push({ ...ADDED_APP, ...place, isKnown, isApp: isKnown || name === database });
   }
   if (unreadable.length > 0) {
     const message = `Databases that ${user} cannot read will not be backed up: ${unreadable.join(', ')}.`;

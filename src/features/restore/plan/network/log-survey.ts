@@ -6,6 +6,7 @@ import { UsageError, warnOfIgnoredOptions } from '#features/shared/usage-error.t
 import { getProtocol } from '#protocols/registry.ts';
 import { assertSupportedRequest, type RestorePlanRequest } from '../../contracts/request.ts';
 import { mapPartIdsToWalArchiveServers, type Points, resolveRestorePoints } from '../../kinds/points.ts';
+import { omitKeptParts } from '../../survey/kept.ts';
 import {
   type ConfiguredPart,
   getSetAgeLimit,
@@ -30,7 +31,7 @@ export interface ArchivedLoss {
 export function findArchivedLoss(ctx: Context, request: RestorePlanRequest): ArchivedLoss | undefined {
   const all = listConfiguredDatabasesWithInvariants(ctx);
   const archived = mapPartIdsToWalArchiveServers(all);
-  const named = archived.size === 0 ? undefined : selectLostParts(all, request);
+  const named = archived.size === 0 ? undefined : selectLostParts(omitKeptParts(all, request), request);
   if (named === undefined) return undefined;
 
   const affected = expandLostComponents(named, archived, (ids) => addTransitiveReaders(all, listInvariants(all), ids));

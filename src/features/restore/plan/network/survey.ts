@@ -10,6 +10,7 @@ import type { RestorePlanRequest } from '../../contracts/request.ts';
 import { mapPartIdsToWalArchiveServers, mapPointsByComponent, resolveRestorePoints } from '../../kinds/points.ts';
 import { readEveryByte } from '../../survey/candidates.ts';
 import { loadGroupRules } from '../../survey/group-rules.ts';
+import { omitKeptParts } from '../../survey/kept.ts';
 import { listConfiguredDatabasesWithInvariants, listInvariants, resolvePartIds } from '../../survey/parts.ts';
 import { selectStartedParts } from '../../survey/started-parts.ts';
 import type { SurveyOptions } from '../../survey/stored-sets.ts';
@@ -25,7 +26,7 @@ export async function surveyNetwork(
   options: SurveyOptions,
 ): Promise<NetworkSurvey> {
   const all = listConfiguredDatabasesWithInvariants(ctx, request.lost);
-  const named = resolvePartIds(all, request.lost ?? []);
+  const named = resolvePartIds(omitKeptParts(all, request), request.lost ?? []);
   const started = await selectStartedParts(ctx, all, named);
   // If only a successor is named, the planner reports that it has no backup.
   const configured = started.some(({ id }) => named.has(id)) ? started : all;

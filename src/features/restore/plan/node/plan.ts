@@ -15,6 +15,7 @@ import { findOwnBackup } from '../../ledgers/own-restore.ts';
 import { formatPlanCommand } from '../../shared/commands.ts';
 import { writePlan } from '../../shared/plan-file.ts';
 import { listWaitAdvice } from '../../steps/closing.ts';
+import { addKeptParts } from '../../survey/kept.ts';
 import { readMembersOutsidePlan } from '../../survey/members.ts';
 import { findConflictsWithUnrestoredDatabases } from '../../survey/other-nodes.ts';
 import { adviseOtherNodes } from '../network/vault-nodes.ts';
@@ -47,7 +48,8 @@ export async function planNodeRestore(
   const own = await findOwnBackup(ctx, vault, request);
   if (own !== undefined) return own.plan(ctx, request);
   const survey = await surveyNode(ctx, request, { vault, now, earlier: alreadyPlannedSets });
-  const planned = await createNodePlan(ctx, request, survey);
+  // A slot, or a number alone, has named its node only now.
+  const planned = await createNodePlan(ctx, await addKeptParts(ctx, { ...request, node: survey.node }), survey);
   await writePlan(ctx.resolvePath(planned.file), planned.plan);
 
   const runbook = request.runbook === true ? `${planned.file.replace(/\.json$/, '')}.md` : undefined;

@@ -5,6 +5,7 @@ import { requireSetBySelector } from '#vault/logs/manifests.ts';
 import type { RestorePlanRequest } from '../../contracts/request.ts';
 import { mapPointsByComponent, resolveRestorePoints } from '../../kinds/points.ts';
 import { resolveBackedUpNode, resolveSurveyOptions, surveyWholeNode } from '../../survey/choose-set.ts';
+import { omitKeptParts } from '../../survey/kept.ts';
 import { listConfiguredDatabasesWithInvariants, listInvariants } from '../../survey/parts.ts';
 import type { SurveyOptions } from '../../survey/stored-sets.ts';
 import { mapCrossNodeConflictsBySet, readSetsOfAffectedNodes, type VaultNetwork } from '../network/vault-nodes.ts';
@@ -12,6 +13,7 @@ import type { PlanSurvey } from '../plan-survey.ts';
 import { getRestoreSettings } from '../set-warnings.ts';
 
 export interface NodeSurvey extends PlanSurvey {
+  readonly node: string;
   /** How to read other nodes: without the wishes for this one. */
   readonly verify: SurveyOptions;
   /** Undefined if the node's protocol does not compare nodes. */
@@ -60,7 +62,7 @@ export async function surveyNode(
     earliestPoint === undefined
       ? parts
       : parts.map((part) => ({ ...part, states: orderForSettings(part.states, earliestPoint) }));
-  return { ...survey, configured, verify, network, addPoints, getPoints: () => points };
+  return { ...survey, node, configured, verify, network, addPoints, getPoints: () => points };
 }
 
 /** Chooses the points in time of a node's components, by name. Rejects with `LogMissing` if one has no log. */
@@ -69,8 +71,8 @@ async function chooseNodePointsInTime(
   request: RestorePlanRequest,
   node: string,
 ): Promise<ReadonlyMap<string, Point>> {
-  const parts =
-    ctx === undefined ? [] : listConfiguredDatabasesWithInvariants(ctx).filter((part) => part.node === node);
+  const all = ctx === undefined ? [] : listConfiguredDatabasesWithInvariants(ctx);
+  const parts = omitKeptParts(all, request).filter((part) => part.node === node);
   if (ctx === undefined || parts.length === 0) throw new LogMissing(node, 'the config has no databases of it');
   const { points, unlogged } = await resolveRestorePoints(ctx, request, parts, listInvariants(parts));
   const [first] = unlogged;
