@@ -92,15 +92,25 @@ const listSequencers = ({ node, seq, components, facts }: Manifest): NotedSequen
     }));
 
 /** Why the sequencers in `sources` would not serve a participant or mediator that is restored from `backup`. */
-export function findRefusal(backup: Manifest, sources: readonly Manifest[]): Problem | undefined {
+export const findRefusal = (backup: Manifest, sources: readonly Manifest[]): Problem | undefined =>
+  findExclusion(backup, sources) ?? findMemberProblem(backup, sources, findLackingKey);
+
+/** Like `findRefusal`, but only what no other backup and no key would change. */
+export const findExclusion = (backup: Manifest, sources: readonly Manifest[]): Problem | undefined =>
+  findMemberProblem(backup, sources, findMemberExclusion);
+
+function findMemberProblem(
+  backup: Manifest,
+  sources: readonly Manifest[],
+  find: (member: Member, all: readonly NotedSequencer[]) => Problem | undefined,
+): Problem | undefined {
   const sequencers = sources.flatMap(listSequencers);
 
   for (const { component, role } of backup.components) {
     const identity = backup.facts[`${component}.identity`];
     if (identity === undefined || (role !== 'participant' && role !== 'mediator')) continue;
 
-    const member = { backup, component, id: shorten(identity) };
-    const problem = findExclusion(member, sequencers) ?? findLackingKey(member, sequencers);
+    const problem = find({ backup, component, id: shorten(identity) }, sequencers);
     if (problem !== undefined) return problem;
   }
   return undefined;
@@ -113,7 +123,7 @@ interface Member {
 }
 
 /** One sequencer of one of its synchronizers is enough to serve a member. */
-function findExclusion({ backup, component, id }: Member, all: readonly NotedSequencer[]): Problem | undefined {
+function findMemberExclusion({ backup, component, id }: Member, all: readonly NotedSequencer[]): Problem | undefined {
   const own = getBackupSynchronizers(backup, component).map(toLogicalSynchronizerId);
   const sequencers = all.filter(({ synchronizer }) => own.includes(synchronizer));
   const areAllKnown = own.every((each) => sequencers.some(({ synchronizer }) => synchronizer === each));
@@ -122,7 +132,7 @@ function findExclusion({ backup, component, id }: Member, all: readonly NotedSeq
   const backups = [...new Set(sequencers.map((each) => each.backup))].join(' and ');
   return {
     text: `${backup.node}/${component}: its synchronizer would refuse it: in ${backups}, it is disabled or has left`,
-    remedy: `No backup can rejoin that synchronizer. Onboard a new node, and back that up. If ${backup.node} is no longer needed, remove it from the config.`,
+    remedy: `No backup can rejoin that synchronizer. Onboard a new node, move a participant’s contracts to it (docs/protocols/canton-export.md), and back it up. If ${backup.node} is no longer needed, remove it from the config.`,
   };
 }
 

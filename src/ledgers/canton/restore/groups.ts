@@ -4,6 +4,7 @@ import { holdLaterNodes } from '#features/restore/steps/stay-down.ts';
 import { describeAmbiguousOrderers, describeQuorumOutlook } from './plan/sequencers/cautions.ts';
 import { chooseWithQuorums, listPeerHelp, type QuorumChoice } from './plan/sequencers/choose.ts';
 import { listSynchronizerCautions, readSynchronizerParts, type SynchronizerSurvey } from './plan/synchronizers.ts';
+import { assertNotExcluded } from './refusals.ts';
 import { addAgreements, buildSequencerSteps, describeRejections, surroundStart } from './steps/sequencers/steps.ts';
 import { resolveSynchronizers } from './steps/sequencers/synchronizers.ts';
 import { describeLostVetting } from './steps/start.ts';
@@ -22,6 +23,7 @@ export const synchronizerRules: GroupRules = {
   async choose(given, request, assertSet): Promise<ConstrainedChoice> {
     const survey = await addSynchronizerParts(given);
     const chosen = await chooseWithQuorums(survey, request, assertSet);
+    await assertNotExcluded(survey, chosen.choice, request);
     return { choice: chosen.choice, peerHelp: listPeerHelp(chosen), cautions: listCautions(survey, chosen) };
   },
 

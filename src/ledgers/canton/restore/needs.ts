@@ -1,8 +1,8 @@
-import type { Notice } from '#core/restore/notices.ts';
 import type { DatabaseOrFailoverPlan, LedgerNeeds } from '#features/restore/contracts/ledger.ts';
 import type { StepSource } from '#features/restore/contracts/recovery.ts';
 import type { RecoveredNode } from '#features/restore/deployment/node.ts';
 import { mapConcurrent } from '#io/async/map-concurrent.ts';
+import { listAppNotices } from './app-losses.ts';
 import { buildReadingSteps, listReadingNotices, noteAppOffsets } from './app-reading.ts';
 import { listParticipantApps, restoresParticipant } from './apps.ts';
 import { findEarlierSuspension } from './earlier-suspension.ts';
@@ -15,7 +15,7 @@ import {
   type PrunedParticipant,
 } from './pruning.ts';
 import { assessPruningWindow } from './pruning-window.ts';
-import { listRefusals } from './refusals.ts';
+import { checkRejoining } from './refusals.ts';
 
 /** What a Canton node needs besides its data. */
 export async function buildCantonNeeds(
@@ -42,7 +42,7 @@ export async function buildParticipantNeeds(
 ): Promise<LedgerNeeds> {
   const checksOnly = source.checksOnly === true;
   const groups = listParticipantApps(node);
-  const notices: Notice[] = [];
+  const notices = await listAppNotices(source, node, plan);
   const pruned: PrunedParticipant[] = [];
 
   for (const group of groups) {
@@ -70,10 +70,11 @@ export async function buildParticipantNeeds(
   }
 
   const postgres = await checkPostgresVersion(source, node);
+  const rejoining = await checkRejoining(source, node, plan);
   return {
-    facts: [...(await listRefusals(source, node, plan)), ...postgres.facts],
-    notices,
-    version: postgres.version,
+    facts: postgres.facts,
+    notices: [...rejoining.notices, ...notices],
+    version: [...rejoining.version, ...postgres.version],
     databases: [],
     noteRestored: async (run) => {
       await noteAppOffsets(run, node);
