@@ -3,7 +3,7 @@ import { ENDED } from '#aws/sets/deployed-captures.ts';
 import type { DeployedSource } from '#aws/sets/deployed-source.ts';
 import { createDumpTaskSource } from '#aws/sets/dump-captures.ts';
 import { createLambdaSource, type LambdaSource, type StoreBytes } from '#aws/sets/lambda-captures.ts';
-import { storeCandidateSecretVersion } from '#aws/sets/secrets-store.ts';
+import { storeCandidateSecretVersion, storeKeyHistoryVersion } from '#aws/sets/secrets-store.ts';
 import { createRdsSource } from '#aws/snapshots/captures.ts';
 import {
   type CaptureSource,
@@ -14,7 +14,7 @@ import {
   type KeptIdentities,
 } from '#core/aws/capture-sources.ts';
 import { getIdentitiesSecretName } from '#core/aws/deployed-names.ts';
-import { dropFailure, type LedgerholdError } from '#core/errors.ts';
+import { dropFailure, type LedgerholdError, readOrElse } from '#core/errors.ts';
 import type { CaptureOrder } from '#core/ports.ts';
 import {
   buildSecretNotes,
@@ -26,10 +26,12 @@ import {
 } from '#core/sets/identities-secret.ts';
 import type { Captured } from '#core/sets/receipts.ts';
 import { toRdsRef } from '#core/snapshots/snapshots.ts';
+import { findKeyHistoryFields } from '#protocols/canton/key-history.ts';
 import { addAppStatus } from '#protocols/canton/splice/app-status.ts';
 import { captureIdentities, getIdentitiesEndpoint } from '#protocols/canton/splice/identities.ts';
 import { fetchScanFacts } from '#protocols/canton/splice/scan.ts';
 import { storeAbsentIdentitiesMarker } from '#vault/sets/absent-identities.ts';
+import { findNewestManifest } from '#vault/sets/newest.ts';
 import type { CaptureDeps } from './deps.ts';
 import { captureComponentOverHttp } from './fetched.ts';
 import { createCaptureHttp } from './outbound.ts';
@@ -116,9 +118,12 @@ type Take = LambdaSource['take'];
  * `promote-identities` promotes only that one.
  */
 const withSecretCopy =
-  ({ secrets, journal }: CaptureDeps, getSecretId: (order: CaptureOrder) => string, take: Take): Take =>
+  (deps: CaptureDeps, getSecretId: (order: CaptureOrder) => string, take: Take): Take =>
   async (store, order) => {
+    const { secrets, journal } = deps;
     const secretId = getSecretId(order);
+    if (order.component === 'identities') await copyKeyHistory(deps, secretId, order);
+
     let stored: StoredSecret | undefined;
     const captured = await take(async (bytes, form) => {
       const artifact = await store(bytes, form);
@@ -131,6 +136,19 @@ const withSecretCopy =
     }, order);
     return stored === undefined ? captured : { ...captured, notes: { ...captured.notes, ...buildSecretNotes(stored) } };
   };
+
+/**
+ * A key is announced after the backup that has it, and by then its download may be off. So the key changes from the
+ * previous backup get a version of their own. The vault has them too, and the next backup tries again.
+ */
+async function copyKeyHistory({ secrets, vault, journal }: CaptureDeps, secretId: string, { node }: CaptureOrder) {
+  const copy = async (): Promise<void> => {
+    const previous = await findNewestManifest(vault, node);
+    const history = previous && findKeyHistoryFields(previous);
+    if (history !== undefined) await storeKeyHistoryVersion(secrets, secretId, history);
+  };
+  await readOrElse(copy, (failure) => journal?.failure('key history not copied', { node }, failure));
+}
 
 /** The backup continues without the copy in Secrets Manager, because the vault has the bytes. */
 // oxlint-disable-next-line ledgerhold/no-dropped-failure -- the alarm IDENTITY_UNREADABLE reports it

@@ -55,6 +55,26 @@ export async function storeCandidateSecretVersion(
   return { secretId, versionId, replaces, form };
 }
 
+/** The label of the version with the key changes that the identities may lack. They are public. */
+export const KEY_HISTORY = 'LEDGERHOLD_KEY_HISTORY';
+
+/** The version's id comes from its content, so repeating it adds no version. */
+export async function storeKeyHistoryVersion(
+  client: SecretsManagerClient,
+  secretId: string,
+  history: { readonly id: string; readonly authorizedStoreSnapshot: string },
+): Promise<void> {
+  await ensureCurrentVersion(client, secretId);
+  const text = toCanonicalJson(history);
+  const command = new PutSecretValueCommand({
+    SecretId: secretId,
+    ClientRequestToken: hashToUuid(text),
+    SecretString: text,
+    VersionStages: [KEY_HISTORY],
+  });
+  await callSecretsManager(secretId, () => client.send(command), 'ResourceExistsException');
+}
+
 /**
  * Makes a stored version AWSCURRENT. Can be repeated. Rejects with `PromotionOvertaken` if AWSCURRENT has changed since
  * the version was stored.

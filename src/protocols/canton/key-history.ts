@@ -2,6 +2,7 @@ import { deflateSync, inflateSync } from 'node:zlib';
 import { tryOrUndefined } from '#core/errors.ts';
 import type { QueryFacts } from '#core/ports.ts';
 import type { FactRow } from '#core/sets/facts.ts';
+import type { Manifest } from '#core/sets/manifest.ts';
 import { requireSingleRow, requireTableRows, requireText } from '../shared/tables.ts';
 import { NODE_TABLE } from './positions.ts';
 import { readUnlessPositionUnclear } from './relations.ts';
@@ -142,4 +143,14 @@ export function getNotedKeyHistory(facts: Readonly<Record<string, string>>, comp
     snapshot: tryOrUndefined(() => inflateSync(Buffer.from(packed, 'base64'), { maxOutputLength: MAX_HISTORY_BYTES })),
     isIncomplete: packed === 'incomplete',
   };
+}
+
+/** The two fields of the identities that a backup's notes can bring up to date. Undefined if no key has changed. */
+export function findKeyHistoryFields({ components, facts }: Manifest) {
+  const component = components.find(({ role }) => role === 'participant')?.component ?? '';
+  const id = facts[`${component}.identity`]?.replace(/^(PAR::)?/, 'PAR::');
+  const { snapshot } = getNotedKeyHistory(facts, component);
+  return id === undefined || snapshot === undefined
+    ? undefined
+    : { id, authorizedStoreSnapshot: snapshot.toString('base64') };
 }

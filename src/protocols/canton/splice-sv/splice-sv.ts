@@ -4,6 +4,7 @@ import type { Protocol } from '../../protocol.ts';
 import { VOLUME_CONTENTS } from '../../schema/volumes.ts';
 import { canton } from '../canton.ts';
 import { parseAbsenceReading } from '../splice/identities.ts';
+import { findOutdatedExport } from '../splice/outdated-export.ts';
 import { parseSvIdentitiesReading, SV_IDENTITIES } from './identities.ts';
 import { spliceSvOrdering } from './ordering.ts';
 
@@ -21,6 +22,7 @@ export const spliceSv: Protocol = {
   laws: canton.laws.map(adaptInvariant),
   contents: { [SV_IDENTITIES]: parseSvIdentitiesReading, ...VOLUME_CONTENTS, [ABSENT_CONTENT]: parseAbsenceReading },
   sameIdentity: [['identities', 'participant']],
+  findOutdatedIdentities: findOutdatedExport,
   restore: {
     ...canton.restore,
     returns: [

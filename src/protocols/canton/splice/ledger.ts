@@ -10,6 +10,7 @@ import { placeSnapshot } from './disaster/place-snapshot.ts';
 import { recover } from './disaster/recover.ts';
 import { removeSnapshot } from './disaster/remove-snapshot.ts';
 import { rollForward } from './disaster/roll-forward.ts';
+import { correctExtractedIdentities } from './extracted-identities.ts';
 import { describeSynchronizerChange, fetchScanFacts, listUnavailableFacts } from './scan.ts';
 import { omitIdentities, SpliceNode } from './schema.ts';
 import { splice } from './splice.ts';
@@ -23,6 +24,8 @@ export const spliceCommon = {
     return warning === undefined ? [] : [warning];
   },
   listMutedCounterparties,
+  listIgnoredDatabases: ({ ignoreDatabases }) => ignoreDatabases,
+  fileCorrections: { identities: correctExtractedIdentities },
   listSetRisks: ({ name }, facts) => listReadinessWarnings(name, facts),
   listMissingFacts: listUnavailableFacts,
   describeNetworkUpgrade: async ({ scan }, { facts }, { http, signal }) =>

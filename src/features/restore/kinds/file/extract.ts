@@ -1,13 +1,16 @@
 import * as z from 'zod';
+import type { Manifest } from '#core/sets/manifest.ts';
 import type { VaultContext } from '#features/shared/context.ts';
 import { withRecording } from '#features/shared/evidence/recording.ts';
 import type { Json } from '#features/shared/json.ts';
+import { readAllBytes, toByteStream } from '#io/streams/chunks.ts';
 import { getSetLedger } from '#protocols/registry.ts';
 import { createFenceStatement, type FenceConfirmation } from '../../shared/fence-statement.ts';
 import { isNamedPipe, type WriteToPipe, writeToNamedPipe, writeToPipe } from '../../shared/pipe.ts';
 import { assertFolderAbsentOrEmpty, unpackSecretFolder, writeSecretFile } from '../../shared/secret-files.ts';
 import { takeOverFromOldNode } from '../../shared/unpack-fence.ts';
-import { type ComponentSource, openComponentArtifact } from '../../survey/open-component.ts';
+import { readOrWarn } from '../../shared/unread.ts';
+import { type ComponentSource, loadSetToRead, openComponentArtifact } from '../../survey/open-component.ts';
 
 export interface ExtractRequest extends ComponentSource {
   readonly component: string;
@@ -41,7 +44,9 @@ export const extractComponent = (base: VaultContext, request: ExtractRequest): P
 
 async function writeComponent(ctx: VaultContext, request: ExtractRequest): Promise<ExtractResult> {
   const { component, fenced, pipe, lookOnly = false } = request;
-  const { set, artifact, bytes } = await openComponentArtifact(ctx, request, component);
+  const { set, artifact, bytes: stored } = await openComponentArtifact(ctx, request, component);
+  const corrected = await correctFile(ctx, set.manifest.value, component, stored);
+  const bytes = corrected === undefined ? stored : toByteStream(corrected);
   const file = pipe === undefined ? ctx.resolvePath(request.to) : request.to;
   const isPipe = pipe !== undefined || (await isNamedPipe(file));
   const unpacked = !isPipe && artifact.content.endsWith(TAR_CONTENT_SUFFIX) && !file.endsWith('.tar');
@@ -64,9 +69,29 @@ async function writeComponent(ctx: VaultContext, request: ExtractRequest): Promi
     set: set.report.set,
     component,
     file,
-    bytes: artifact.plain.size,
+    bytes: corrected?.length ?? artifact.plain.size,
     content: artifact.content,
     unpacked,
     ...(steps !== undefined && { steps }),
   };
+}
+
+/** Undefined, without reading `stored`, if the ledger never corrects this component. */
+async function correctFile(
+  ctx: VaultContext,
+  backup: Manifest,
+  component: string,
+  stored: AsyncIterable<Uint8Array>,
+): Promise<Uint8Array | undefined> {
+  const correct = new Map(Object.entries(getSetLedger(backup.protocol).fileCorrections ?? {})).get(component);
+  if (correct === undefined) return undefined;
+
+  // Only a verified backup may change what a node is onboarded with.
+  const newest = await readOrWarn(ctx, 'what later backups have noted', () =>
+    loadSetToRead({ ...ctx, report: () => {} }, { node: backup.node }),
+  );
+  const backups = newest === undefined ? [backup] : [newest.set.manifest.value, backup];
+  const { bytes, warning } = correct(await readAllBytes(stored), backups);
+  if (warning !== undefined) ctx.report({ type: 'warning', message: warning });
+  return bytes;
 }

@@ -38,15 +38,11 @@ export async function ensurePresentKeys(
   backups: readonly Manifest[],
   ports: DumpCommandPorts,
 ): Promise<CheckedIdentities> {
-  const keys = readIdentityKeys(identities);
-  const noted = findNotedKeys(identities.id, keys, backups);
+  const checked = correctKeysFromNotes(identities, backups);
+  const { doubt } = checked;
+  if (doubt === undefined) return checked;
 
-  const fromNotes = noted && correctFromNotes(identities, keys, noted);
-  if (fromNotes !== undefined) return { identities: fromNotes, correctedFrom: `the notes of ${noted?.backup}` };
-
-  const doubt = findDoubt(identities, keys, noted);
-  if (doubt === undefined) return { identities };
-
+  const noted = findNotedKeys(identities.id, readIdentityKeys(identities), backups);
   const failures: string[] = [];
   for (const from of ['database', undefined]) {
     const read = await tryRead(() => correctFromRows(node, identities, { from, noted }, ports));
@@ -54,6 +50,18 @@ export async function ensurePresentKeys(
     failures.push(read.failure.message);
   }
   return { identities, doubt: `${doubt}. They could not be corrected: ${failures.join('; ')}` };
+}
+
+/** Needs no database and no key. */
+export function correctKeysFromNotes(identities: IdentitiesDump, backups: readonly Manifest[]): CheckedIdentities {
+  const keys = readIdentityKeys(identities);
+  const noted = findNotedKeys(identities.id, keys, backups);
+
+  const corrected = noted && correctFromNotes(identities, keys, noted);
+  if (corrected !== undefined) return { identities: corrected, correctedFrom: `the notes of ${noted?.backup}` };
+
+  const doubt = findDoubt(identities, keys, noted);
+  return { identities, ...(doubt !== undefined && { doubt }) };
 }
 
 function findNotedKeys(id: string, { isInKms }: IdentityKeys, backups: readonly Manifest[]): NotedKeys | undefined {
