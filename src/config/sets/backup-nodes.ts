@@ -17,6 +17,7 @@ export interface BackupNode {
   /** Whether the schedule is on. A person can start a run in any case. */
   readonly enabled: boolean;
   readonly mutedCounterparties?: string[];
+  readonly ignoredDatabases?: string[];
   /** The declared replication mode of each component's RDS database, by component name. */
   readonly replication?: Readonly<Record<string, Mode>>;
   /** ARNs of the secrets from which a restore sets passwords. */
@@ -34,6 +35,7 @@ function toBackupNode(network: NetworkName, node: SetNode): BackupNode {
   const components = getComponents(node, []).map(toRunComponent);
   const masterSecrets = Object.values(node.components).flatMap(({ masterSecret }) => masterSecret ?? []);
   const mutedCounterparties = getSetLedger(node.protocol).listMutedCounterparties?.(node) ?? [];
+  const ignoredDatabases = [...(getSetLedger(node.protocol).listIgnoredDatabases?.(node) ?? [])];
   return {
     run: {
       network,
@@ -50,6 +52,7 @@ function toBackupNode(network: NetworkName, node: SetNode): BackupNode {
     ...(masterSecrets.length > 0 && { masterSecrets }),
     ...getReplicationModes(node),
     ...(mutedCounterparties.length > 0 && { mutedCounterparties }),
+    ...(ignoredDatabases.length > 0 && { ignoredDatabases }),
   };
 }
 

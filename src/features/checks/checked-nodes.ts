@@ -83,6 +83,7 @@ export async function listConfiguredCheckedNodes(
         listUnread: (fact) => live.listUnread(node, fact),
       }),
       mutedCounterparties: getSetLedger(node.protocol).listMutedCounterparties?.(node) ?? [],
+      ignoredDatabases: node.fargate && (getSetLedger(node.protocol).listIgnoredDatabases?.(node) ?? []),
       isRetired: !node.enabled && node.chain === undefined,
       databases: Object.keys(node.components),
       ...common,

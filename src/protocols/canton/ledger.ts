@@ -11,6 +11,7 @@ export const cantonLedger: SetLedger<CantonNode> = {
   example: 'canton-synchronizer',
   writers: createQuiesceStopStartControls,
   listMutedCounterparties,
+  listIgnoredDatabases: ({ ignoreDatabases }) => ignoreDatabases,
   explainWhyUnsupportedOnAws: ({ quiesce }) =>
     quiesce === undefined ? undefined : 'only a machine of your own can run the commands of `quiesce`',
 };

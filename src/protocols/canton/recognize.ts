@@ -38,7 +38,7 @@ const READERS = Object.entries({
 });
 
 /** `where` matches nothing, and only shows that the column exists: no key is read. */
-export const GATEWAY_KEYS: FactQuery = {
+const GATEWAY_KEYS: FactQuery = {
   table: 'signing_keys',
   columns: ['user_id', 'public_key'],
   where: { private_key: [''] },
@@ -63,7 +63,7 @@ export const isKnownApp = (name: string, facts: Facts): boolean =>
   hasGatewayKeys(facts);
 
 /** Reads the answer to `GATEWAY_KEYS`. */
-export const hasGatewayKeys = (facts: Facts): boolean =>
+const hasGatewayKeys = (facts: Facts): boolean =>
   (facts[GATEWAY_KEYS.table] ?? []).some(({ status }) => status !== 'no-such-column');
 
 const SYNCHRONIZER_DATABASE = /sequencer|mediator|cantonbft/i;

@@ -6,8 +6,9 @@ import { getIdentitiesState } from '#core/sets/absent-identities.ts';
 import type { Manifest } from '#core/sets/manifest.ts';
 import { isUnanswered } from '#core/sets/unanswered.ts';
 import { type SetStatus, verifySetWithoutReadingArtifacts } from '../sets/status.ts';
-import type { VaultCheck } from './inspect.ts';
-import type { VaultCheckPorts } from './ports.ts';
+import type { Inspector, VaultCheck } from './inspect.ts';
+import { listLeftOutKeyDatabases } from './key-databases.ts';
+import type { CheckedNode, VaultCheckPorts } from './ports.ts';
 
 async function readLastWithIdentities(ports: VaultCheckPorts, manifest: Manifest): Promise<SetStatus | undefined> {
   const { lastIn } = getIdentitiesState(manifest) ?? {};
@@ -44,45 +45,52 @@ export const identitiesCheck: VaultCheck = {
   title: 'identities in the backup',
   needs: 'vault',
   run: async (node, inspector): Promise<CheckFinding[]> => {
-    const { id, set } = (await inspector.readBackups(node)).newest ?? {};
-    const identities = set?.manifest && getIdentitiesState(set.manifest);
-    if (set?.manifest === undefined || identities === undefined || identities.state === 'kept-elsewhere') return [];
-    if (identities.state === 'held') return listOutdated(inspector, set.manifest, set);
-    const { error = '', why = '', remedy = '', lastIn } = identities;
-    const text = `${id} was stored without the node’s identities: ${why}`;
-    const earlier = await readLastWithIdentities(inspector, set.manifest);
-    const isDamaged = earlier !== undefined && listDamage(await inspector.readEvidence(node), earlier).length > 0;
-    if (!isDamaged && covers(earlier, set.manifest)) {
-      const outdated = listOutdated(inspector, set.manifest, earlier);
-      if (outdated.length > 0) return outdated;
-      const { components, facts } = set.manifest;
-      if (!components.some(({ component }) => getSetKeyFingerprints(facts, component))) {
-        const unknown = `${lastIn} has the identities of ${node.name}, but no backup could read whether its keys have changed since`;
-        return [
-          toWarnFinding(
-            'IDENTITIES_UNKNOWN',
-            unknown,
-            'After each change of a key, allow the download once, and back up.',
-          ),
-        ];
-      }
-      const kept = `${lastIn} has the identities for the present keys of ${node.name}`;
-      // The download of keys should be off. Any other error would show only after the next change of a key.
-      return [
-        error === 'KeysNotGivenOut'
-          ? toOkFinding(kept)
-          : toWarnFinding('IDENTITIES_OUTDATED', `${kept}, but ${text}`, remedy),
-      ];
-    }
-    const lastGoodAt = earlier?.sealedAt ?? new Date(0);
-    return [
-      {
-        ...toWarnFinding('IDENTITIES_MISSING', text, `${remedy} Then run \`ledgerhold backup --node ${node.name}\`.`),
-        alarm: 'IDENTITIES_MISSING',
-        occurrence: error,
-        endsWithBackup: isUnanswered(error),
-        lastGoodAt,
-      },
-    ];
+    const newest = (await inspector.readBackups(node)).newest?.set?.manifest;
+    const { ignoredDatabases } = node;
+    const leftOut = newest && ignoredDatabases ? listLeftOutKeyDatabases(newest, ignoredDatabases) : [];
+    return [...(await checkIdentities(node, inspector)), ...leftOut];
   },
 };
+
+async function checkIdentities(node: CheckedNode, inspector: Inspector): Promise<CheckFinding[]> {
+  const { id, set } = (await inspector.readBackups(node)).newest ?? {};
+  const identities = set?.manifest && getIdentitiesState(set.manifest);
+  if (set?.manifest === undefined || identities === undefined || identities.state === 'kept-elsewhere') return [];
+  if (identities.state === 'held') return listOutdated(inspector, set.manifest, set);
+  const { error = '', why = '', remedy = '', lastIn } = identities;
+  const text = `${id} was stored without the node’s identities: ${why}`;
+  const earlier = await readLastWithIdentities(inspector, set.manifest);
+  const isDamaged = earlier !== undefined && listDamage(await inspector.readEvidence(node), earlier).length > 0;
+  if (!isDamaged && covers(earlier, set.manifest)) {
+    const outdated = listOutdated(inspector, set.manifest, earlier);
+    if (outdated.length > 0) return outdated;
+    const { components, facts } = set.manifest;
+    if (!components.some(({ component }) => getSetKeyFingerprints(facts, component))) {
+      const unknown = `${lastIn} has the identities of ${node.name}, but no backup could read whether its keys have changed since`;
+      return [
+        toWarnFinding(
+          'IDENTITIES_UNKNOWN',
+          unknown,
+          'After each change of a key, allow the download once, and back up.',
+        ),
+      ];
+    }
+    const kept = `${lastIn} has the identities for the present keys of ${node.name}`;
+    // The download of keys should be off. Any other error would show only after the next change of a key.
+    return [
+      error === 'KeysNotGivenOut'
+        ? toOkFinding(kept)
+        : toWarnFinding('IDENTITIES_OUTDATED', `${kept}, but ${text}`, remedy),
+    ];
+  }
+  const lastGoodAt = earlier?.sealedAt ?? new Date(0);
+  return [
+    {
+      ...toWarnFinding('IDENTITIES_MISSING', text, `${remedy} Then run \`ledgerhold backup --node ${node.name}\`.`),
+      alarm: 'IDENTITIES_MISSING',
+      occurrence: error,
+      endsWithBackup: isUnanswered(error),
+      lastGoodAt,
+    },
+  ];
+}

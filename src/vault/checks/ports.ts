@@ -44,6 +44,8 @@ export interface CheckedNode {
   /** The findings about the reads of commitments, notes or copies that have failed. */
   readonly listUnread?: (fact: LiveFact) => Promise<readonly CheckFinding[]>;
   readonly mutedCounterparties?: readonly string[] | undefined;
+  /** Set if only the node's dumps see the other databases on its servers: those that need no backup. */
+  readonly ignoredDatabases?: readonly string[] | undefined;
   /** If false, what was found in an earlier second vault does not count. */
   readonly hasSecondVault?: boolean;
   readonly isReadBackOff?: boolean;

@@ -1,3 +1,5 @@
+import { MARK_FORMAT } from '#core/restore/state.ts';
+import { KEY_DATABASE_NAME, KEY_DATABASES_NOTE } from '#core/sets/key-databases.ts';
 import { PROVIDER_ROLES } from '#core/sets/slow-dumps.ts';
 import { quoteIdentifier } from '../quote.ts';
 import { formatDatabaseOptions, queryDatabaseOptions } from '../servers/database-options.ts';
@@ -53,6 +55,10 @@ const NOTE_QUERIES: Readonly<Record<string, string>> = {
     UNION ALL ${SUBSCRIPTIONS} 'on'`,
   undumped: `${SUBSCRIPTIONS} 'off'`,
   provider: `SELECT rolname AS line, 1 AS place FROM pg_roles WHERE rolname = ANY ('{${PROVIDER_ROLES.join()}}')`,
+  // A restore marks the databases that it leaves.
+  [KEY_DATABASES_NOTE]: `SELECT datname AS line, 1 AS place FROM pg_database d
+    WHERE datname <> current_database() AND lower(datname) ~ '${KEY_DATABASE_NAME}'
+      AND coalesce(shobj_description(d.oid, 'pg_database'), '') !~ '${MARK_FORMAT}'`,
   // From the statistics, because measuring an index waits for its lock. Smaller ones are sorted in memory.
   largestIndex: `SELECT max(relpages) * current_setting('block_size')::bigint AS line, 1 AS place FROM pg_class
     WHERE relkind = 'i' HAVING max(relpages) > 128`,

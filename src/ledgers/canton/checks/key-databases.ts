@@ -1,25 +1,32 @@
-import { type CheckFinding, checkUnlessUnread, toWarnFinding } from '#core/checks/results.ts';
+import { type CheckFinding, checkUnlessUnread } from '#core/checks/results.ts';
 import { tryRead } from '#core/errors.ts';
+import { KEY_DATABASE_NAME } from '#core/sets/key-databases.ts';
+import { getReadingIfKnown } from '#core/sets/positions.ts';
 import type { CheckContext } from '#features/checks/check.ts';
-import { withDatabaseSnapshot } from '#features/restore/survey/parts.ts';
 import { getDatabaseVolumes } from '#features/shared/inventory/node-snapshots.ts';
 import { getDatabaseRepositories } from '#features/shared/inventory/pgbackrest.ts';
 import type { PreparedNode } from '#features/shared/nodes.ts';
 import { repeatIfDropped } from '#io/postgres/absence.ts';
-import { type PostgresSource, setUrlDatabase } from '#io/postgres/connection.ts';
-import { GATEWAY_KEYS, hasGatewayKeys } from '#protocols/canton/recognize.ts';
+import { type PostgresSource, parseConnection, setUrlDatabase } from '#io/postgres/connection.ts';
+import { beginReadOnlySnapshotTransaction, createLiveFactsQuerier } from '#io/postgres/sessions/query-facts.ts';
+import { openSession } from '#io/postgres/sessions/session.ts';
+import { NODE_TABLE } from '#protocols/canton/positions.ts';
+import { toKeyDatabaseFinding } from '#vault/checks/key-databases.ts';
 import { listOtherDatabases, listServers, type NodeServer } from './other-databases.ts';
 
-/** The name in Splice's Compose files. That database has no table before the gateway's first start. */
-const SIGNING_STORE = /^wallet[_-]gateway.*signing/;
+const CANTON_KEYS = 'common_crypto_private_keys';
 
 /** Each costs a login at every check. On a larger server, `doctor` still names all of them. */
 const MAX_INSPECTED = 16;
 
-/** Notifies of a Wallet Gateway's signing store beside the node's databases, until the config takes or ignores it. */
+/** Notifies of a database with private keys beside the node's databases, until the config takes or ignores it. */
 export async function checkKeyDatabases(ctx: CheckContext, prepared: PreparedNode): Promise<CheckFinding[]> {
   const { node } = prepared;
+  // The dumps of such a node note them, because few machines reach its servers.
+  if (node.fargate !== undefined) return [];
+
   const live = await ctx.readLivePositions();
+  const identities = [...live.values()].flatMap(({ reading }) => getReadingIfKnown(reading)?.identity ?? []);
   // These backups have the whole server.
   const physical = [...getDatabaseVolumes(node).keys(), ...getDatabaseRepositories(node).keys()];
 
@@ -29,35 +36,46 @@ export async function checkKeyDatabases(ctx: CheckContext, prepared: PreparedNod
     if (physical.includes(server.component) || !live.has(`${node.name}/${server.component}`)) continue;
 
     const fact = `the other databases on the server of ${node.name}/${server.component}`;
-    findings.push(...(await checkUnlessUnread(fact, () => checkServer(ctx, prepared, server))));
+    findings.push(...(await checkUnlessUnread(fact, () => checkServer(ctx, prepared, server, identities))));
   }
   return findings;
 }
 
-async function checkServer(ctx: CheckContext, prepared: PreparedNode, server: NodeServer): Promise<CheckFinding[]> {
+async function checkServer(
+  ctx: CheckContext,
+  prepared: PreparedNode,
+  server: NodeServer,
+  identities: readonly string[],
+): Promise<CheckFinding[]> {
   const others = await repeatIfDropped(() => listOtherDatabases(ctx, prepared, server));
 
-  const found = others.filter((name) => SIGNING_STORE.test(name));
-  for (const name of others.filter((each) => !found.includes(each)).slice(0, MAX_INSPECTED))
-    if (await isSigningStore(ctx, server.source, name)) found.push(name);
-  return found.map((name) => toFinding(prepared.node.name, server.component, name));
+  const found = others.filter((name) => new RegExp(KEY_DATABASE_NAME).test(name.toLowerCase()));
+  for (const name of others.filter((each) => !found.includes(each)).slice(0, MAX_INSPECTED)) {
+    const source = { ...server.source, url: setUrlDatabase(server.source.url, name) };
+    // oxlint-disable-next-line ledgerhold/no-dropped-failure -- a database that is closed to this user is judged by its name
+    const read = await tryRead(() => repeatIfDropped(() => holdsOtherKeys(ctx, source, identities)));
+    if (read.failure === undefined && read.value) found.push(name);
+  }
+  return found.map((name) => toKeyDatabaseFinding(prepared.node.name, server.component, name));
 }
 
-async function isSigningStore({ childEnv }: CheckContext, server: PostgresSource, name: string): Promise<boolean> {
-  const source = { ...server, url: setUrlDatabase(server.url, name) };
-  const readTable = () => withDatabaseSnapshot(source, childEnv, (query) => query([GATEWAY_KEYS]));
-  // oxlint-disable-next-line ledgerhold/no-dropped-failure -- a database that is closed to this user is judged by its name
-  const read = await tryRead(() => repeatIfDropped(readTable));
-  return read.failure === undefined ? hasGatewayKeys(read.value) : /signing/.test(name);
-}
+/** Reads only the catalog. */
+const LIST_KEY_TABLES = `SELECT DISTINCT c.relname FROM pg_attribute JOIN pg_class c ON c.oid = attrelid
+  WHERE c.relkind IN ('r', 'p') AND NOT attisdropped AND (c.relname = '${CANTON_KEYS}'
+    OR attname ~* '^(encrypted_?)?(priv(ate)?_?key|mnemonic|seed_?phrase)s?$')`;
 
-const toFinding = (node: string, component: string, database: string): CheckFinding => ({
-  ...toWarnFinding(
-    'KEY_DATABASE_LEFT_OUT',
-    `the database ${database} on the server of ${node}/${component} is in no backup, and can hold the only private keys of parties`,
-    'Add it, and the Wallet Gateway’s other database, to the node’s `components` with `role: app`. If it needs no backup, add it to `ignoreDatabases`.',
-  ),
-  alarm: 'IDENTITIES_MISSING',
-  occurrence: database,
-  subject: node,
-});
+/** An earlier database of a configured node, as from before a migration, has that node's keys. */
+async function holdsOtherKeys(
+  { childEnv }: CheckContext,
+  source: PostgresSource,
+  identities: readonly string[],
+): Promise<boolean> {
+  await using session = await openSession(parseConnection(source), { environment: childEnv });
+  const tables = (await session.queryRows(LIST_KEY_TABLES)).map(([name]) => name);
+  if (!tables.includes(CANTON_KEYS)) return tables.length > 0;
+
+  await beginReadOnlySnapshotTransaction(session);
+  const facts = await createLiveFactsQuerier(session)([{ table: NODE_TABLE, columns: ['namespace'] }]);
+  const namespaces = (facts[NODE_TABLE] ?? []).flatMap((answer) => (answer.status === 'rows' ? answer.rows : []));
+  return namespaces.some(({ namespace }) => !identities.some((identity) => identity.endsWith(`::${namespace}`)));
+}
