@@ -78,6 +78,7 @@ export async function createExchange(server: HostedServer, readUpdates: ReadUpda
     },
     stop,
     readOffset: () => sql('SELECT last_offset FROM ingestion'),
+    readRecordTime: () => sql(`SELECT to_json(record_time AT TIME ZONE 'UTC') #>> '{}' || 'Z' FROM ingestion`),
     setOffset: (offset: string | undefined) => sql(`UPDATE ingestion SET last_offset = ${offset}`),
     async requestWithdrawal(): Promise<string> {
       const id = randomUUID();

@@ -155,15 +155,16 @@ export async function openExchangeSite(
 
 export type ExchangeSite = Awaited<ReturnType<typeof openExchangeSite>>;
 
-/** Resolves to the offset that the exchange had, and the one that the recovery has given. */
+/** Resolves to the offset and record time that the exchange had, and the offset that the recovery has given. */
 export async function expectExchangeToBeKept(site: ExchangeSite, exchange: Exchange) {
   const result = await site.loseParticipant();
   expect(result.notices.map(({ code }) => code)).toEqual(expect.arrayContaining(['APP_KEPT', 'APP_RESUMES']));
   expect(findNotice(result, 'APP_PAYMENTS_OFF')).toBeUndefined();
 
   const before = await exchange.readOffset();
+  const recordTime = await exchange.readRecordTime();
   await site.resume(result);
   await site.expectEachDepositOnce();
   await site.expectAllWithdrawals();
-  return { before, after: findNotice(result, 'APP_RESUMES')?.offset };
+  return { before, recordTime, after: findNotice(result, 'APP_RESUMES')?.offset };
 }
