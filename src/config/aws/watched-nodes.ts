@@ -14,7 +14,8 @@ export const toEnabledWatchedNodes = (
   nodes.filter(({ enabled }) => enabled).map((node) => toWatchedNode(node, captures[node.run.node] ?? {}, timeZone));
 
 function toWatchedNode(node: BackupNode, captures: CaptureSources[string], timeZone: string): WatchedNode {
-  const { run, everySeconds, at, masterSecrets = [], mutedCounterparties } = node;
+  const { run, everySeconds, at, masterSecrets = [], mutedCounterparties, ignoredDatabases } = node;
+  const hasParticipant = run.components.some(({ role }) => role === 'participant');
   return {
     node: run.node,
     everySeconds,
@@ -23,6 +24,7 @@ function toWatchedNode(node: BackupNode, captures: CaptureSources[string], timeZ
     components: run.components.map(({ component }) => component),
     credentials: [...listCaptureSecretArns(captures), ...new Set(masterSecrets)],
     ...(mutedCounterparties && { mutedCounterparties }),
+    ...(ignoredDatabases && hasParticipant && { ignoredDatabases }),
     ...(hasKeysInDump(captures) && { hasKeysInDump: true as const }),
     // The name and not the ARN, because the ARN would tie the stacks of two groups together.
     ...findIdentitiesSecretName(run.network, run.node, captures),

@@ -17,6 +17,7 @@ export interface BackupNode {
   /** Whether the schedule is on. A person can start a run in any case. */
   readonly enabled: boolean;
   readonly mutedCounterparties?: string[];
+  /** Set if its dump tasks look for databases with keys that no backup takes: those that need none. */
   readonly ignoredDatabases?: string[];
   /** The declared replication mode of each component's RDS database, by component name. */
   readonly replication?: Readonly<Record<string, Mode>>;
@@ -35,7 +36,6 @@ function toBackupNode(network: NetworkName, node: SetNode): BackupNode {
   const components = getComponents(node, []).map(toRunComponent);
   const masterSecrets = Object.values(node.components).flatMap(({ masterSecret }) => masterSecret ?? []);
   const mutedCounterparties = getSetLedger(node.protocol).listMutedCounterparties?.(node) ?? [];
-  const ignoredDatabases = [...(getSetLedger(node.protocol).listIgnoredDatabases?.(node) ?? [])];
   return {
     run: {
       network,
@@ -52,7 +52,7 @@ function toBackupNode(network: NetworkName, node: SetNode): BackupNode {
     ...(masterSecrets.length > 0 && { masterSecrets }),
     ...getReplicationModes(node),
     ...(mutedCounterparties.length > 0 && { mutedCounterparties }),
-    ...(ignoredDatabases.length > 0 && { ignoredDatabases }),
+    ...getIgnoredDatabases(node),
   };
 }
 
@@ -62,4 +62,10 @@ function getReplicationModes({ components }: SetNode): Pick<BackupNode, 'replica
     return mode === undefined ? [] : [[component, mode] as const];
   });
   return declared.length === 0 ? {} : { replication: Object.fromEntries(declared) };
+}
+
+function getIgnoredDatabases(node: SetNode): Pick<BackupNode, 'ignoredDatabases'> {
+  const ledger = getSetLedger(node.protocol);
+  if (node.fargate === undefined || ledger.listIgnoredDatabases === undefined) return {};
+  return { ignoredDatabases: [...(ledger.listIgnoredDatabases(node) ?? [])] };
 }

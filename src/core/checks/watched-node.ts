@@ -25,6 +25,8 @@ export const WatchedNode = z.strictObject({
   /** `serve` on the node's own machine starts the runs, and not EventBridge. */
   hasMachine: z.literal(true).optional(),
   mutedCounterparties: z.array(z.string()).optional(),
+  /** Set if its dumps look for databases with keys that no backup takes: those that need none. */
+  ignoredDatabases: z.array(z.string()).optional(),
   /** How the node's databases in RDS must replicate, as far as the config declares it. */
   replication: z
     .strictObject({
@@ -39,7 +41,14 @@ export const WatchedNode = z.strictObject({
 export type WatchedNode = z.infer<typeof WatchedNode>;
 
 /** Whether a node has the alarm IDENTITIES_MISSING. A machine stores identities only in the vault. */
-export const checksIdentities = ({ identities, hasKeysInDump, hasMachine, components }: WatchedNode): boolean =>
+export const checksIdentities = ({
+  identities,
+  hasKeysInDump,
+  hasMachine,
+  components,
+  ignoredDatabases,
+}: WatchedNode): boolean =>
+  ignoredDatabases !== undefined ||
   identities !== undefined ||
   hasKeysInDump === true ||
   (hasMachine === true && components.some((name) => name === 'identities'));

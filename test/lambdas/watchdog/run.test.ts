@@ -1,8 +1,9 @@
 import { describe, expect, jest, test } from '@jest/globals';
 import { buildSnapshotId } from '#core/aws/deployed-names.ts';
 import { WatchedNode } from '#core/checks/watched-node.ts';
-import { NetworkName, NodeName, Sha256, toInstant } from '#core/names.ts';
+import { ComponentName, NetworkName, NodeName, Sha256, toInstant } from '#core/names.ts';
 import type { Gauges, Journal } from '#core/ports.ts';
+import { KEY_DATABASES_NOTE } from '#core/sets/key-databases.ts';
 import { buildCopyNotes } from '#core/sets/ledger-copies.ts';
 import { Captured } from '#core/sets/receipts.ts';
 import { VOLUME_FACT } from '#core/sets/volumes.ts';
@@ -340,6 +341,32 @@ describe('one watchdog run', () => {
       lookupProtocol: () => ({ ...toyProtocol, outside: { chain: { remedy: 'Add a peer.', mayLag: true } } }),
     });
     expect(values.get('FailedChecks')).toBe(count);
+  });
+
+  test('a database with keys that a dump has seen is counted, unless it is ignored', async () => {
+    const vault = new WatchedVault();
+    const components = ['app', 'ledger', 'participant'];
+    const participant = { kind: 'database', holds: 'keys', required: false } as const;
+    const protocol = { ...toyProtocol, roles: { ...toyProtocol.roles, participant } };
+    const request = buildToyRun(SLOT, {
+      components: components.map((role) => ({ component: ComponentName.parse(role), role })),
+    });
+    const steps = createToySteps({ vault, keys, protocol, now: () => new Date(SLOT) }, request);
+    const { finish } = steps.ports.captures;
+    const notes = { [KEY_DATABASES_NOTE]: 'signing_store' };
+    Object.assign(steps.ports.captures, { finish: async (handle: string) => ({ ...(await finish(handle)), notes }) });
+    await steps.claim();
+    await steps.capture();
+    await steps.seal();
+
+    const count = async (ignoredDatabases: string[]) => {
+      const { values, ports } = fixture(vault);
+      const nodes = [WatchedNode.parse({ ...watched('toy-1'), components, ignoredDatabases })];
+      const input = { network, snapshots: false, ofNetwork: true, nodes, keys: [] };
+      await run(input, { ...ports, lookupProtocol: () => protocol });
+      return values.get('IdentitiesMissing toy-1');
+    };
+    expect([await count([]), await count(['signing_store'])]).toEqual([1, 0]);
   });
 
   test('the monitoring Lambda reports a backup as damaged unless RDS lists its snapshots as available', async () => {
