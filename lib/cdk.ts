@@ -5,6 +5,7 @@
 import type { App, Stack } from 'aws-cdk-lib';
 import { listRequiredParts } from './app/own-app.ts';
 import { withConciseConstructorErrors, withConfigFile } from './app/read-config.ts';
+import { listUndecidedRemarks } from './app/unprotected.ts';
 import { ChainBackup as BackupOfChain, type ChainBackupProps } from './chain/backup.ts';
 import { Ledgerhold as NetworkBackup } from './construct/ledgerhold.ts';
 import { createSecondVaultStack, type SecondVaultStack } from './copies/second-vault-stack.ts';
@@ -58,7 +59,12 @@ export type MemberBucket = BucketOfMember;
 export const backupsOf = (file: string): readonly [GroupProps, ...GroupProps[]] =>
   withConfigFile(file, (config, document) => {
     const [first, ...others] = buildBackupProps(config);
-    const remarks = [...(first.remarks ?? []), ...listUnusedKeyRemarks(config), ...listUntestedRemarks(config, false)];
+    const remarks = [
+      ...(first.remarks ?? []),
+      ...listUnusedKeyRemarks(config),
+      ...listUntestedRemarks(config, false),
+      ...listUndecidedRemarks(config, document),
+    ];
     return [{ ...first, remarks, document, requiredParts: listRequiredParts(config) }, ...others];
   });
 

@@ -3,8 +3,8 @@
 
 network: my-synchronizer
 
-# Where the stacks are deployed. Check both.
-aws: { account: '111111111111', region: eu-central-1 }
+# Where the stacks are deployed. Check both. `drills` tests a restore of the snapshots (docs/aws/test.md).
+aws: { account: '111111111111', region: eu-central-1, drills: { every: 30 days } }
 
 timeZone: UTC
 
@@ -19,7 +19,8 @@ nodes:
       participant: { rds: put-your-participant-database-here }
       mediator: { rds: put-your-mediator-database-here }
       sequencer: { rds: put-your-sequencer-database-here }
-    # Recommended, to detect an emptied database or a stalled node. Each component then needs `positions` (docs/aws/set-up.md).
+    # `cdk` requires this, or `probe: false` to accept unchecked snapshots.
+    # It detects an emptied database or a stalled node. Each component then needs `positions` (docs/aws/set-up.md).
     # probe: { subnets: [subnet-…], securityGroups: [sg-…] }
     # If it is only reachable in a private network:
     # vpc: { id: vpc-…, subnets: [subnet-…], securityGroups: [sg-…] }

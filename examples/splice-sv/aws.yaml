@@ -3,8 +3,8 @@
 
 network: my-super-validator
 
-# Where the stacks are deployed. Check both.
-aws: { account: '111111111111', region: eu-central-1 }
+# Where the stacks are deployed. Check both. `drills` tests a restore of the snapshots (docs/aws/test.md).
+aws: { account: '111111111111', region: eu-central-1, drills: { every: 30 days } }
 
 timeZone: UTC
 
@@ -52,7 +52,8 @@ nodes:
       every: 7 days
       retention: { keepLast: 2, history: forever }
       vpc: { id: put-your-vpc-0a1b2c3d-here, subnets: [put-your-subnet-0a1b2c3d-here], securityGroups: [put-your-sg-0a1b2c3d-here] }
-    # Recommended, to detect an emptied database or a stalled node (docs/aws/set-up.md).
+    # `cdk` requires this, or `probe: false` to accept unchecked snapshots.
+    # It detects an emptied database or a stalled node (docs/aws/set-up.md).
     # probe: { subnets: [subnet-…], securityGroups: [sg-…] }
     # If it is only reachable in a private network:
     # vpc: { id: vpc-…, subnets: [subnet-…], securityGroups: [sg-…] }

@@ -1,9 +1,7 @@
 import { Annotations } from 'aws-cdk-lib';
 import type { Construct } from 'constructs';
-import { describeMissingProbe, lacksProbe } from '#config/aws/probes.ts';
 import type { AwsProblem } from '#config/aws/problems.ts';
 import { toSnapshotLimits } from '#config/aws/snapshots.ts';
-import { isSetNode } from '#config/order.ts';
 import type { Config } from '#config/schema.ts';
 import {
   computeSnapshotBudgets,
@@ -56,16 +54,6 @@ export function listMissingAwsSectionWarnings({ aws, secondVault, members = [] }
   if (skipped.length === 0) return [];
   const text = `the config has no \`aws\`, so this makes no ${skipped.join(' and no ')}: write \`aws: { account, region }\``;
   return [{ id: 'ledgerhold:without-aws', text, warns: true }];
-}
-
-/** A note and not a warning, because an app that deploys with `--strict` must not need a probe. */
-export function listMissingProbeRemarks({ nodes }: Config): Remark[] {
-  const names = nodes
-    .filter(isSetNode)
-    .filter(lacksProbe)
-    .map(({ name }) => name);
-  if (names.length === 0) return [];
-  return [{ ...toRemark({ id: 'no-probe', ...describeMissingProbe(names.join(', ')) }), warns: false }];
 }
 
 /** Reports the expected number of snapshots, and refuses a number that exceeds the account's quota. */

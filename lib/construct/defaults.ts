@@ -82,7 +82,9 @@ export class Defaults {
   }
 
   #listProbeChoices(config: Config): string[] {
-    const declined = this.props.nodes.filter((node) => !isChain(node) && node.probe === false).map(({ name }) => name);
+    const declined = this.props.nodes
+      .filter((node) => !isChain(node) && (node.probe ?? node.settings?.['probe']) === false)
+      .map(({ name }) => name);
     const names: string[] = config.nodes
       .filter(isSetNode)
       .filter((node) => node.enabled && lacksProbe(node) && !declined.includes(node.name))

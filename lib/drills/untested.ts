@@ -1,7 +1,6 @@
 import { getCaptureSources } from '#config/aws/capture-sources.ts';
 import { MAX_TASK_NODES, planCopyDrillTasks, planDrillTasks } from '#config/aws/drill-tasks.ts';
 import { getDrilledNodes } from '#config/aws/drilled-nodes.ts';
-import { listRdsNodes } from '#config/aws/snapshots.ts';
 import { isSecondVaultCopiedOnAws } from '#config/from-aws.ts';
 import { isChainNode } from '#config/order.ts';
 import type { Config } from '#config/schema.ts';
@@ -16,15 +15,6 @@ const TOO_MANY_COPIES: Remark = {
   text: `no test restores the second vault’s copies, because the second account can test networks of at most ${MAX_TASK_NODES} nodes. Rehearse a recovery there: see docs/second-vault.md#test-a-restore-of-the-copies.`,
   warns: false,
 };
-
-/** Only props have default tests. A note and not a warning, because released apps deploy with `--strict`. */
-export function listUntestedSnapshotRemarks(config: Config): Remark[] {
-  const names = listRdsNodes(config).map(({ name }) => name);
-  if (config.aws?.drills !== undefined || names.length === 0) return [];
-
-  const text = `no test restores the RDS snapshots of ${names.join(', ')}. Set \`aws.drills: { every: 30 days }\`: see docs/aws/test.md.`;
-  return [{ id: 'ledgerhold:untested-snapshots', text, warns: false }];
-}
 
 /** Tests in Fargate need Docker, so they are not on by default. These warnings name what is never restored. */
 export function listUntestedRemarks(config: Config, hasProps: boolean, hasDefaultTests = false): Remark[] {

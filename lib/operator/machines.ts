@@ -1,9 +1,10 @@
-import { type IGrantable, type IRole, Policy, PolicyStatement } from 'aws-cdk-lib/aws-iam';
+import { type IGrantable, type IRole, Policy, PolicyStatement, Role } from 'aws-cdk-lib/aws-iam';
 import type { ISecret } from 'aws-cdk-lib/aws-secretsmanager';
+import type { MachineAccess } from '#config/aws/watched-machines.ts';
 import { getMachineNamespace } from '#core/alarms/gauges.ts';
 import { acknowledgeWildcards } from '../permissions/acknowledge-wildcards.ts';
 import { listBucketKeyArns } from '../permissions/bucket-encryption.ts';
-import { buildViaServiceCondition } from '../permissions/grants.ts';
+import { buildViaServiceCondition, formatArn } from '../permissions/grants.ts';
 import type { Storage } from '../storage/storage.ts';
 import { type GrantContext, grantOperator } from './grants.ts';
 import type { Permission } from './restore-grants.ts';
@@ -17,7 +18,7 @@ export interface MachineGrant {
 
 /**
  * What a machine adds to the vault. KMS cannot limit what it signs, so it may store no tombstone, hold,
- * restore or config. Its manifests still count for retention, so only locks and the second vault outlast false ones.
+ * restore or config. Retention distrusts its manifests, by `core/decision/rules/machine.ts`.
  */
 const listOwnPatterns = (node: string): string[] => [
   ...['runs', 'pieces', 'manifests'].map((folder) => `sets/${node}/${folder}/*`),
@@ -26,10 +27,32 @@ const listOwnPatterns = (node: string): string[] => [
 
 /** Lets each role run `serve` for its nodes. The policies are in the vault's stack, which refers to the roles anyway. */
 export function grantMachines(storage: Storage, machines: readonly MachineGrant[], context: GrantContext): void {
-  for (const machine of machines) grantMachine(storage, machine, context);
+  for (const { role, nodes, secrets } of machines) {
+    const secretArns = secrets.map(({ secretArn }) => secretArn);
+    const secretKeys = secrets.flatMap(({ encryptionKey }) => encryptionKey?.keyArn ?? []);
+    grantMachine(storage, { role, nodes, secretArns, secretKeys }, context);
+  }
 }
 
-function grantMachine(storage: Storage, { role, nodes, secrets }: MachineGrant, context: GrantContext): void {
+/** The same for the roles that a config file names. They must exist before the deployment. */
+export function grantNamedMachines(storage: Storage, machines: readonly MachineAccess[]): void {
+  // Secrets Manager adds a hyphen and six characters to a name.
+  const toArn = (id: string) =>
+    id.startsWith('arn:') ? id : formatArn(storage, 'secretsmanager', `secret:${id}-??????`);
+
+  for (const { role: name, nodes, secrets, secretKeys } of machines) {
+    const role = Role.fromRoleName(storage, `Role-${name}`, name);
+    const access = { role, nodes, secretArns: secrets.map(toArn), secretKeys };
+    grantMachine(storage, access, { logins: new Set(), databases: [], used: [] });
+  }
+}
+
+interface RoleAccess extends Pick<MachineGrant, 'role' | 'nodes'>, Pick<MachineAccess, 'secretKeys'> {
+  readonly secretArns: readonly string[];
+}
+
+function grantMachine(storage: Storage, access: RoleAccess, context: GrantContext): void {
+  const { role, nodes, secretArns, secretKeys } = access;
   const { network, bucket, bucketKey, envelopeKey, signingKey, lock } = storage;
   const policy = new Policy(storage, `Machine-${role.node.addr}`, { roles: [role] });
   grantOperator(policy, storage, 'read', context);
@@ -51,16 +74,12 @@ function grantMachine(storage: Storage, { role, nodes, secrets }: MachineGrant, 
       ['*'],
       { StringEquals: { 'cloudwatch:namespace': nodes.map((node) => getMachineNamespace(network, node)) } },
     ],
-    [['secretsmanager:GetSecretValue'], secrets.map(({ secretArn }) => secretArn)],
-    [
-      ['kms:Decrypt'],
-      secrets.flatMap(({ encryptionKey }) => encryptionKey?.keyArn ?? []),
-      buildViaServiceCondition(storage, 'secretsmanager'),
-    ],
+    [['secretsmanager:GetSecretValue'], [...secretArns]],
+    [['kms:Decrypt'], [...secretKeys], buildViaServiceCondition(storage, 'secretsmanager')],
   ];
   for (const [actions, resources, conditions] of permissions.filter(([, resources]) => resources.length > 0))
     policy.addStatements(new PolicyStatement({ actions, resources, ...(conditions && { conditions }) }));
-  acknowledgeWildcards(policy, objects, 'A node’s backups are named at run time.');
+  acknowledgeWildcards(policy, [...objects, '*'], 'A node’s backups are named at run time, and metrics have no ARN.');
 }
 
 /** A recovery ends with a backup, which for these nodes is taken by the role that restores. */

@@ -6,7 +6,7 @@ import { decideRefusals } from '#config/aws/recovery-mark.ts';
 import { listSharedServers } from '#config/aws/shared-servers.ts';
 import { getDeclaredQuotas, getSnapshotRetention, listRdsNodes } from '#config/aws/snapshots.ts';
 import { getFunctionNeeds } from '#config/aws/vpc-needs.ts';
-import { listWatchedMachines } from '#config/aws/watched-machines.ts';
+import { listMachineAccess, listWatchedMachines } from '#config/aws/watched-machines.ts';
 import { hasRdsSnapshotSources } from '#config/aws/watched-nodes.ts';
 import { isChainNode } from '#config/order.ts';
 import { isPlaceholder } from '#config/placeholders.ts';
@@ -22,13 +22,7 @@ import { selectRetainPolicy } from '#lambdas/retain-node/contract.ts';
 import { getAlarmListeners } from '../alarms/topics.ts';
 import { getAwsTarget } from '../app/aws-target.ts';
 import { loadEarlierKeyFingerprints } from '../app/earlier-keys.ts';
-import {
-  listMissingAwsSectionWarnings,
-  listMissingProbeRemarks,
-  listSnapshotQuotaRemarks,
-  type Remark,
-  toRemark,
-} from '../app/remarks.ts';
+import { listMissingAwsSectionWarnings, listSnapshotQuotaRemarks, type Remark, toRemark } from '../app/remarks.ts';
 import type { ChainBackupProps } from '../chain/backup.ts';
 import { listChainNodes } from '../chain/nodes.ts';
 import { hasMembersWithAwsAccount } from '../members/list.ts';
@@ -69,7 +63,10 @@ export function buildBackupProps(config: Config): readonly [GroupProps, ...Group
   const functionSettings = selectFunctionSettings(config);
   const networkProps = {
     firstChain: config.nodes.find(isChainNode)?.name,
-    ...(config.nodes.some(isMachineNode) && { machines: listWatchedMachines(config) }),
+    ...(config.nodes.some(isMachineNode) && {
+      machines: listWatchedMachines(config),
+      machineAccess: listMachineAccess(config),
+    }),
     snapshots,
     snapshotQuotas: getDeclaredQuotas(config),
     secondVault,
@@ -88,7 +85,6 @@ export function buildBackupProps(config: Config): readonly [GroupProps, ...Group
     ...earlier.remarks,
     ...recipientRemarks,
     ...listTimeZoneWarnings(timeZone).map((text) => ({ id: 'ledgerhold:time-zone', text, warns: true })),
-    ...listMissingProbeRemarks(config),
     ...listMissingAwsSectionWarnings(config),
     ...listSnapshotQuotaRemarks(config, rdsNodes, keep),
     ...findLongCopyQueues(config).map((problem) => ({ ...toRemark(problem), warns: false })),

@@ -1,12 +1,14 @@
 import { Stack } from 'aws-cdk-lib';
 import type { Construct } from 'constructs';
 import type { RefusalPolicy } from '#config/aws/recovery-mark.ts';
+import type { MachineAccess } from '#config/aws/watched-machines.ts';
 import { MESSAGE_SERVICES, type RouteNeeds } from '#core/aws/vpc-routes.ts';
 import { type AwsTarget, addStackOutput } from '../app/aws-target.ts';
 import { checkRequiredParts, markPartAdded, type RequiredPart } from '../app/own-app.ts';
 import { addRemarks, type Remark } from '../app/remarks.ts';
 import { omitUnknownRegion } from '../app/unknown-region.ts';
 import { formatVpcEndpoints, listCaptureVpcEndpoints } from '../network/private-network.ts';
+import { grantNamedMachines } from '../operator/machines.ts';
 import { PublishedConfig } from '../operator/published-config.ts';
 import type { Settings } from '../props.ts';
 import type { RecoveryScope } from '../recovery/scope.ts';
@@ -32,6 +34,8 @@ export interface GroupBackupProps extends LedgerBackupProps {
   readonly document?: Settings | undefined;
   /** What the recovery workflow may restore. It needs `document`. Default: no workflow. */
   readonly recovery?: RecoveryScope | undefined;
+  /** The existing roles of the nodes' machines, which get their permissions. Default: none. */
+  readonly machineAccess?: readonly MachineAccess[] | undefined;
 }
 
 const NO_DOCUMENT: Remark = {
@@ -62,6 +66,7 @@ export class GroupBackup extends LedgerBackup {
     if (document !== undefined) new PublishedConfig(this, 'Config', this, { document, earlierKeys, recipients });
     else if (props.storage === undefined) addRemarks(this, [NO_DOCUMENT]);
     if (props.recovery !== undefined) new RecoveryWorkflow(this, 'Recovery', this, props.recovery);
+    grantNamedMachines(this.storage, props.machineAccess ?? []);
   }
 
   /** With `aws.vpc`, `Endpoints` is about that VPC, and the nodes' list gets another name unless they share it. */

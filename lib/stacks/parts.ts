@@ -5,10 +5,11 @@ import { PAGER_ONLY } from '#config/aws/problems.ts';
 import type { Config } from '#config/schema.ts';
 import type { getStackName } from '#core/aws/deployed-names.ts';
 import { addRemarks, type Remark, toRemark } from '../app/remarks.ts';
+import { listUndecidedRemarks } from '../app/unprotected.ts';
 import { ChainBackup } from '../chain/backup.ts';
 import { buildDrillsProps, Drills } from '../drills/drills.ts';
 import { buildDrillTasksProps, DrillTasks } from '../drills/tasks.ts';
-import { listUntestedRemarks, listUntestedSnapshotRemarks } from '../drills/untested.ts';
+import { listUntestedRemarks } from '../drills/untested.ts';
 import { MemberApi } from '../members/api.ts';
 import { Delivery } from '../members/delivery.ts';
 import { buildDeliveryProps, buildMemberApiProps } from '../members/list.ts';
@@ -52,11 +53,12 @@ export function createParts(config: Config, options: PartsOptions): GroupBackup 
   };
   const placeGroup = (group: number, node?: string) =>
     place({ kind: { group }, id: 'LedgerBackup', title: 'backup of', node });
-  const remarks = adaptToOwnTopics(first.remarks ?? [], own).filter(
-    ({ id }) => decidedByProps === undefined || id !== 'ledgerhold:no-probe',
-  );
+  const undecided = document && decidedByProps === undefined ? listUndecidedRemarks(config, document) : [];
+  const remarks = [...adaptToOwnTopics(first.remarks ?? [], own), ...undecided];
+  // The construct grants to the roles in its props.
+  const machineAccess = decidedByProps === undefined ? first.machineAccess : undefined;
   const recovery = first.recovery && { ...first.recovery, grants: options.grants };
-  const main = new GroupBackup(...placeGroup(1), { ...first, remarks, own, document, recovery });
+  const main = new GroupBackup(...placeGroup(1), { ...first, remarks, own, document, recovery, machineAccess });
   const shared = { storage: main.storage, watch: main.watch };
   const groups = others.map((props) => {
     const group = new GroupBackup(...placeGroup(props.group, props.nodes?.[0]?.run.node), { ...props, ...shared });
@@ -82,7 +84,6 @@ export function createParts(config: Config, options: PartsOptions): GroupBackup 
   if (drills && inFargate) new DrillTasks(drills, 'DrillTasks', { ...inFargate, ...shared });
   const isConstruct = options.own !== undefined;
   addRemarks(main, listUntestedRemarks(config, isConstruct, decidedByProps?.hasDefaultTests));
-  if (decidedByProps === undefined) addRemarks(main, listUntestedSnapshotRemarks(config));
   add(
     'MemberApi',
     'the API of the members of',

@@ -230,9 +230,10 @@ const Aws = z.strictObject({
           'Lets restore tests decrypt dumps and identities. They then open those of nodes without databases in RDS too',
         ),
     })
+    .or(z.literal(false).transform(() => undefined))
     .optional()
     .describe(
-      'Restores the newest backup of each node with databases in RDS, in a network without a way out, such as every 30 days',
+      'Restores the newest backup of each node with databases in RDS, in an isolated VPC, such as every 30 days. false accepts untested snapshots',
     ),
   encryptionKey: z
     .string()

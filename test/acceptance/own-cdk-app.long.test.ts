@@ -59,7 +59,7 @@ test('has a vault', () => {
 `;
 const CONFIG = `
 network: acme
-aws: { account: '111111111111', region: eu-central-1 }
+aws: { account: '111111111111', region: eu-central-1, drills: false }
 vault: { folder: ./vault }
 secondVault: { s3: { bucket: acme-second, region: eu-west-1, account: '222222222222' }, retention: { keepLast: 12 } }
 encryption: none
@@ -70,6 +70,7 @@ nodes:
   - name: participant-1
     protocol: canton
     components: { participant: { rds: participant-1 } }
+    probe: false
   - name: consortium
     protocol: ethereum
     client: geth

@@ -42,6 +42,7 @@ const SYNCHRONIZER = `
   - name: synchronizer-1
     protocol: canton
     components: { participant: { rds: acme-participant }, mediator: { rds: acme-mediator } }
+    probe: false
 `;
 
 const configOf = (...nodes: readonly string[]): string => `${COMMON_CONFIG}\nnodes:${nodes.join('')}`;

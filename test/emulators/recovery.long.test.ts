@@ -113,10 +113,11 @@ describeWithEmulator('ministack', 'a network whose first buckets, keys and secre
         name: 'synchronizer-1',
         protocol: 'canton',
         components: { participant: { rds: DATABASES[0] }, mediator: { rds: DATABASES[1] } },
+        probe: false,
       },
     );
     const otherRegion = { subnetGroups: { default: 'there' } };
-    return { ...config, aws: first.place, restore: { otherRegion } };
+    return { ...config, aws: { ...first.place, drills: false }, restore: { otherRegion } };
   }
 
   /** Deploys the stack of a story's second vault, and opens an empty folder in its account. */

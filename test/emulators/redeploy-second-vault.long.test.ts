@@ -12,7 +12,7 @@ const Bucket = 'acme-second';
 /** The emulator's account is the second one. */
 const CONFIG = `
 network: acme
-aws: { account: '222222222222', region: ${REGION} }
+aws: { account: '222222222222', region: ${REGION}, drills: false }
 vault: { folder: ./vault }
 secondVault: { s3: { bucket: ${Bucket}, prefix: acme, account: '${ACCOUNT}', region: ${REGION} }, retention: { daily: 7 } }
 encryption: none
@@ -21,6 +21,7 @@ nodes:
   - name: synchronizer-1
     protocol: canton
     components: { participant: { rds: acme-participant }, mediator: { rds: acme-mediator } }
+    probe: false
 `;
 
 describeWithEmulator('ministack', 'a second vault whose stack is removed', (python) => {

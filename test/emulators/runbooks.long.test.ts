@@ -23,6 +23,7 @@ const nodesWith = (secret: string) => `
     components:
       participant: { rds: acme-participant }
       mediator: { rds: acme-mediator }
+    probe: false
   - name: validator-1
     protocol: splice
     every: 1 week
@@ -35,6 +36,7 @@ const nodesWith = (secret: string) => `
     components:
       validator-app: { rds: acme-validator-app }
       participant: { rds: acme-validator-participant }
+    probe: false
 `;
 
 /** Raised from the beginning, as they should be: nothing runs for the second node. */

@@ -32,3 +32,26 @@ export function getMachineSchedules({ nodes, timeZone }: Config): MachineSchedul
   }));
   return schedules.length === 0 ? undefined : schedules;
 }
+
+/** What the role of a machine needs, by the config alone. */
+export interface MachineAccess {
+  readonly role: string;
+  readonly nodes: readonly string[];
+  /** The ARNs or names of its nodes' secrets in Secrets Manager. */
+  readonly secrets: readonly string[];
+  readonly secretKeys: readonly string[];
+}
+
+function listSecretIds(value: unknown): string[] {
+  if (typeof value !== 'object' || value === null) return [];
+  if ('secretsManager' in value && typeof value.secretsManager === 'string') return [value.secretsManager];
+  return Object.values(value).flatMap(listSecretIds);
+}
+
+export function listMachineAccess({ nodes, aws }: Config): MachineAccess[] {
+  return [...Map.groupBy(nodes.filter(isMachineNode), ({ machine }) => machine.role)].map(([role, own]) => {
+    const secrets = [...new Set(listSecretIds(own))];
+    const secretKeys = secrets.length === 0 ? [] : (aws?.secretKeys ?? []);
+    return { role, nodes: own.map(({ name }) => name), secrets, secretKeys };
+  });
+}

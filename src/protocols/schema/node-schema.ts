@@ -143,9 +143,11 @@ export const defineSetNodeSchema = <Name extends string, More extends z.ZodRawSh
         .max(40)
         .optional()
         .describe('On AWS: any name. Nodes share a stack only if they have the same one, or none'),
-      probe: Probe.optional().describe(
-        'On AWS: a Lambda that reads the node’s RDS databases for backups, `doctor` and recoveries. It logs in with `positions`',
-      ),
+      probe: Probe.or(z.literal(false).transform(() => undefined))
+        .optional()
+        .describe(
+          'On AWS: a Lambda that reads the node’s RDS databases for backups, `doctor` and recoveries. It logs in with `positions`. false accepts unchecked snapshots',
+        ),
       machine: z
         .strictObject({ role: z.string().min(1).describe('The name of the IAM role with which it runs `serve`') })
         .optional()

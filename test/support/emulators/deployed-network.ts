@@ -23,7 +23,7 @@ export const STACK = 'Ledgerhold-acme';
 /** The config keys besides `nodes`: the AWS account and Region, and required keys that the stack ignores. */
 export const COMMON_CONFIG = `
 network: acme
-aws: { account: '${ACCOUNT}', region: ${REGION} }
+aws: { account: '${ACCOUNT}', region: ${REGION}, drills: false }
 vault: { folder: ./vault }
 encryption: none
 signing: { keyFile: ./signing-key.pem }
@@ -37,6 +37,7 @@ nodes:
     components:
       participant: { rds: acme-participant }
       mediator: { rds: acme-mediator }
+    probe: false
 `;
 
 const components = ['participant', 'mediator'].map((name) => ({ component: name, role: name }));
