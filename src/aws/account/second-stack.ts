@@ -1,7 +1,6 @@
 import {
   CloudFormationClient,
   DeleteStackCommand,
-  paginateDescribeStacks,
   UpdateTerminationProtectionCommand,
   waitUntilStackDeleteComplete,
 } from '@aws-sdk/client-cloudformation';
@@ -11,6 +10,7 @@ import { defineError, dropFailure } from '#core/errors.ts';
 import { createAwsClient } from '../clients/create-client.ts';
 import { buildClientOptions } from '../clients/request-handler.ts';
 import { translateAwsError } from '../clients/translate-error.ts';
+import { findSecondVaultStack } from '../deployment/second-vault-stack.ts';
 import { callKms } from '../kms/kms-errors.ts';
 
 export const SecondStackNotDeleted = defineError('SecondStackNotDeleted', 'external');
@@ -22,11 +22,7 @@ export const SecondStackNotDeleted = defineError('SecondStackNotDeleted', 'exter
 export async function deleteSecondVaultStack(region: string, bucket: string, signal: AbortSignal) {
   const client = createAwsClient(CloudFormationClient, buildClientOptions(region));
   try {
-    const pages = await Array.fromAsync(paginateDescribeStacks({ client }, {}));
-    const stack = pages
-      .flatMap(({ Stacks = [] }) => Stacks)
-      .filter(({ StackName = '', StackStatus }) => StackName.endsWith('-Second') && StackStatus !== 'DELETE_COMPLETE')
-      .find(({ Outputs = [] }) => Outputs.some(({ OutputValue }) => `${OutputValue}/`.startsWith(`s3://${bucket}/`)));
+    const stack = await findSecondVaultStack(client, bucket);
     if (stack === undefined) return undefined;
     const { StackName } = stack;
     if (stack.StackStatus !== 'DELETE_IN_PROGRESS') {

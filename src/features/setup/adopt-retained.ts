@@ -6,7 +6,7 @@ import type {
 } from '#aws/account/retained.ts';
 import { getRegionIfUsedInNames } from '#config/aws/named-region.ts';
 import type { Config } from '#config/schema.ts';
-import { getSecondVaultKeyAlias, getSecondVaultStackName } from '#core/aws/deployed-names.ts';
+import { getSecondVaultKeyAlias } from '#core/aws/deployed-names.ts';
 import { defineError } from '#core/errors.ts';
 import type { Vault } from '#core/vault.ts';
 import { rewriteFile } from '#io/system/replace-file.ts';
@@ -115,7 +115,7 @@ async function discoverFirstVault(
   if (resources.keys.vault !== (await tryResolveKeyAliasToArn(clients.kms, getSecondVaultKeyAlias(network))))
     return resources;
   throw new NothingRetained(
-    `the bucket ${resources.bucket} still belongs to the stack ${getSecondVaultStackName(network)}, and two stacks cannot have it`,
+    `the bucket ${resources.bucket} still belongs to the second vault’s stack, and two stacks cannot have it`,
     '`ledgerhold init --take-over` deletes that stack: bucket, key and copies stay. See docs/region-lost.md.',
   );
 }

@@ -11,7 +11,14 @@ const toTopicArn = (name: string) => `arn:aws:sns:eu-west-1:111111111111:${name}
 const SECOND_OUTPUTS = ['AlarmTopic', 'PagerTopic', 'MessageTopic']
   .map((key) => `<member><OutputKey>${key}</OutputKey><OutputValue>${toTopicArn(key)}</OutputValue></member>`)
   .join('');
-const SECOND_STACK = `<R><DescribeStacksResult><Stacks><member><Outputs>${SECOND_OUTPUTS}</Outputs></member></Stacks></DescribeStacksResult></R>`;
+const formatSecondStack = (name: string, bucket: string) =>
+  `<member><StackName>${name}</StackName><Outputs><member><OutputKey>Url</OutputKey><OutputValue>s3://${bucket}/acme</OutputValue></member>${SECOND_OUTPUTS}</Outputs></member>`;
+// A CDK stage puts its name before those of its stacks.
+const SECOND_STACKS = [
+  formatSecondStack('Test-Ledgerhold-acme-Second', 'acme-second-test'),
+  formatSecondStack('Prod-Ledgerhold-acme-Second', 'acme-second'),
+].join('');
+const ALL_STACKS = `<R><DescribeStacksResult><Stacks>${SECOND_STACKS}</Stacks></DescribeStacksResult></R>`;
 
 function formatSubscriptions(isPending: boolean): string {
   const arn = isPending ? 'PendingConfirmation' : toTopicArn('topic:1');
@@ -28,7 +35,7 @@ async function startAccount(more = '') {
   const aws = await serve(async (request, response) => {
     const body = await readRequestBody(request);
     state.requests.push(body);
-    if (body.includes('-Second')) return response.end(SECOND_STACK);
+    if (body.includes('DescribeStacks') && !body.includes('StackName')) return response.end(ALL_STACKS);
     if (body.includes('ListSubscriptionsByTopic'))
       return response.end(formatSubscriptions(body.includes('AlarmTopic')));
     if (request.url?.includes('/functions/watchdog/')) return response.end(JSON.stringify(state.answer));
@@ -180,7 +187,12 @@ test('`notify test` and `doctor` fail for an address that gets no alarm, and for
 test.each([
   [
     '111111111111',
-    [{ receiver: 'a@example.com', error: { message: expect.stringMatching(/-Second, .* alarms is not confirmed/) } }],
+    [
+      {
+        receiver: 'a@example.com',
+        error: { message: expect.stringMatching(/in Prod-\S+, .* alarms is not confirmed/) },
+      },
+    ],
   ],
   ['222222222222', [{ status: 'sent' }, { status: 'skipped', reason: expect.stringContaining('list-subscriptions') }]],
 ])('`notify test` covers the topics of a second vault in the account %s', async (id, receivers) => {
@@ -189,4 +201,14 @@ test.each([
   account.state.answer = createAnswer([ADDRESS]);
 
   expect(await account.json('notify', 'test')).toMatchObject({ receivers });
+});
+
+test('`notify test` says so if the second vault’s stack is not deployed', async () => {
+  const s3 = `{ bucket: acme-other, account: '111111111111', region: eu-west-1 }`;
+  await using account = await startAccount(`${NOTIFY}secondVault: { s3: ${s3} }\n`);
+  account.state.answer = createAnswer([ADDRESS]);
+
+  expect(await account.json('notify', 'test')).toMatchObject({
+    receivers: [{ status: 'sent' }, { status: 'skipped', reason: expect.stringContaining('no stack in eu-west-1') }],
+  });
 });

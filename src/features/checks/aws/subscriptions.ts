@@ -1,8 +1,6 @@
 /** Whether SNS delivers to the receivers of a deployment. `doctor` and `notify test` share this. */
 
-import { getRegionIfUsedInNames } from '#config/aws/named-region.ts';
 import type { Config } from '#config/schema.ts';
-import { getSecondVaultStackName } from '#core/aws/deployed-names.ts';
 import type { SubscribedTopic, Subscription } from '#core/checks/messages.ts';
 import { quoteShellArg } from '#core/text/shell-quote.ts';
 
@@ -64,20 +62,20 @@ export async function checkSecondVaultReceivers(
   config: Config,
   first: readonly SubscribedTopic[],
 ): Promise<SecondVaultReceivers> {
-  const { account, region, endpoint } = config.secondVault?.s3 ?? {};
+  const { bucket = '', account, region, endpoint } = config.secondVault?.s3 ?? {};
   const emails = config.notify?.emails ?? [];
   const hasPager = first.some(({ kind }) => kind === 'pages');
   const hasStack = account !== undefined && region !== undefined && endpoint === undefined;
   if (!hasStack || (emails.length === 0 && !hasPager)) return { missed: [] };
 
-  const stack = getSecondVaultStackName(config.network, getRegionIfUsedInNames(config));
   if (account !== config.aws?.account) {
-    const unchecked = `the topics of ${stack} are in the account ${account}. With its credentials, \`aws sns list-subscriptions --region ${region}\` must show two confirmed subscriptions for each address, and one for a pager`;
+    const unchecked = `the second vault’s topics are in the account ${account}. With its credentials, \`aws sns list-subscriptions --region ${region}\` must show two confirmed subscriptions for each address, and one for a pager`;
     return { missed: [], unchecked };
   }
 
-  const { listStackTopics } = await import('#aws/deployment/stack-topics.ts');
-  const topics = (await listStackTopics(stack, region)).filter(({ kind }) => kind !== 'pages' || hasPager);
-  const missed = findMissedReceivers(topics, emails);
+  const { listSecondVaultTopics } = await import('#aws/deployment/stack-topics.ts');
+  const { stack, topics } = await listSecondVaultTopics(bucket, region);
+  const used = topics.filter(({ kind }) => kind !== 'pages' || hasPager);
+  const missed = findMissedReceivers(used, emails);
   return { missed: missed.map((each) => ({ ...each, text: `in ${stack}, ${each.text}` })) };
 }
