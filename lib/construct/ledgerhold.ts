@@ -248,9 +248,9 @@ export class Ledgerhold extends Construct implements IConnectable {
 
   /**
    * Like `grantBackup`, and allows decrypting backups, signing records, and restoring and renaming the nodes' databases.
-   * It also allows reading their secrets and those of `positions` and of dumped databases, scaling them on ECS or EKS,
-   * starting and stopping the recovery workflow, and reading the dashboard, the logs, and both vaults with their
-   * versions. It cannot deploy.
+   * It also allows reading their secrets, those of `positions` and of dumped databases, and the logins of nodes without
+   * databases, scaling the nodes on ECS or EKS, starting and stopping the recovery workflow, and reading the dashboard,
+   * the logs, and both vaults with their versions. It cannot deploy.
    */
   grantRestore(grantee: IGrantable): Grant {
     const grant = grantOperator(grantee, this.#storage, 'restore', this.#grants);

@@ -5,7 +5,7 @@ import { isSetNode } from '#config/order.ts';
 import type { GrantContext } from './grants.ts';
 
 /**
- * What a person needs to log in to the databases of all nodes, including the dumped ones that the recovery workflow
+ * What a person needs to log in to the databases or the API of all nodes, including those that the recovery workflow
  * does not restore. `ofRds` are granted in any case. The other `secrets` of the app only supply their keys.
  */
 export function listRestoreLogins(
