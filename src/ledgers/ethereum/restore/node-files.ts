@@ -34,6 +34,8 @@ export interface NodeIdentity {
   /** The config lists the node under `validators`. */
   readonly isListed: boolean;
   readonly keyPath: string;
+  /** The name by which `restore key` finds its key, if a backup has that from `keySecrets`. */
+  readonly keyInSecret?: string | undefined;
   /** What the config names, by absolute path. Undefined for what the vault lacks. */
   readonly files: ReadonlyMap<string, StoredNodeFile | undefined>;
   /** Those of `files` that the config does not name, because the client reads them without an option. */
@@ -50,7 +52,7 @@ export interface NodeIdentity {
 export function locateNodeFiles(
   { path }: Pick<LoadedConfig, 'path'>,
   chain: EthereumNode,
-  { name, id, stored, doubts = new Map() }: OwnNode,
+  { name, id, stored, secrets, doubts = new Map() }: OwnNode,
   datadir: string,
 ): NodeIdentity {
   const { keyFile, datadir: usual = datadir } = chain.restore ?? {};
@@ -59,11 +61,13 @@ export function locateNodeFiles(
     return inner.startsWith('..') ? path(file) : join(datadir, inner);
   };
   const unnamed = listUnnamedFiles(chain).filter((file) => stored.has(file));
+  const ofKey = secrets.findLast((record) => id !== undefined && (record.id ?? record.hasKeyOf) === id);
 
   return {
     id,
     isListed: chain.validators.some((each) => each.name === name),
     keyPath: keyFile === undefined ? join(datadir, CLIENT_COMMANDS[chain.client].nodeKey) : locate(keyFile),
+    keyInSecret: ofKey && (ofKey.owner === name ? name : id),
     files: new Map([...listOwnFiles(chain), ...unnamed].map((file) => [locate(file), stored.get(file)])),
     unnamed: new Set(unnamed.map(locate)),
     // The key is chosen by its id, so every version of it is the right one.

@@ -2,6 +2,7 @@ import { dirname, join } from 'node:path';
 import { CHAIN_HAZARDS, type ChainRestorePlan } from '#core/restore/chain-plan.ts';
 import type { Command } from '#core/restore/plan.ts';
 import { byHand, DONE } from '#core/restore/steps.ts';
+import { quoteShellArg, quoteShellPath } from '#core/text/shell-quote.ts';
 import type { Recovery, Run, Step, StepSource } from '#features/restore/contracts/recovery.ts';
 import { commandsOrPerson } from '#features/restore/deployment/control.ts';
 import { assertCreatable } from '#features/restore/shared/node-access.ts';
@@ -158,13 +159,18 @@ function listFileSteps(job: Job): Step[] {
     action: async (run) => identity && putBackNodeFiles(run, identity, await findOwner(job, run)),
     test: [...(identity?.files.values() ?? [])].some(Boolean) ? { name: 'put back the node’s files' } : undefined,
   };
+  const fromSecret = listKeySecretDirections(job);
   const kept: Step = {
     id: 'node-files',
     title: 'Put the node’s key and other files in place',
     action: 'person',
     directions: [
+      ...fromSecret,
       ...listFilesOutsideBackup(plan, job.genesis).map((each) =>
-        byHand(`put back ${each}`, hasFiles ? 'unless the vault had that' : 'no backup has that'),
+        byHand(
+          `put back ${each}`,
+          hasFiles || fromSecret.length > 0 ? 'unless the vault had that' : 'no backup has that',
+        ),
       ),
       byHand(
         `the key belongs in ${identity?.keyPath ?? join(paths.datadir, nodeKey)}`,
@@ -175,6 +181,15 @@ function listFileSteps(job: Job): Step[] {
     check: () => checkKeyInPlace(job),
   };
   return hasFiles ? [stored, kept] : [kept];
+}
+
+/** The run cannot do this itself, because no KMS key decrypts such a key. */
+function listKeySecretDirections({ ctx, plan, identity }: Job): Command[] {
+  if (identity?.keyInSecret === undefined || identity.files.get(identity.keyPath) !== undefined) return [];
+
+  const options = ['--node', plan.node, '--identity', 'FILE', '--hex', '--to', quoteShellPath(identity.keyPath)];
+  const run = ctx.formatCommand(['restore', 'key', quoteShellArg(identity.keyInSecret), ...options]);
+  return [{ run, why: 'the vault has the node’s key. FILE has the private key of one of the `recipients`' }];
 }
 
 const NAME_DATADIR = 'Name it with --datadir FOLDER, or as `restore.datadir` in the config.';

@@ -3,10 +3,12 @@ import { mkdir, mkdtemp, readdir, readFile, rm, stat, writeFile } from 'node:fs/
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
+import { RecoveryRunJson } from '#features/restore/run/json.ts';
 import { generateAgeIdentity } from '#io/crypto/age.ts';
 import { startFakeEthereumNode } from '#test/fakes/chain/ethereum-node.ts';
 import { ServiceFault, serveAwsJson } from '#test/support/aws-json.ts';
 import { buildToyChain } from '#test/support/chain/toy-chain.ts';
+import { installToyClient } from '#test/support/chain/toy-client.ts';
 import { buildValidatorBlocks, KEYS } from '#test/support/chain/validators.ts';
 import { runCli } from '#test/support/cli/cli.ts';
 import { generateKeys } from '#test/support/sets/toy-sets.ts';
@@ -350,6 +352,20 @@ test('`restore key` says what is missing, and writes nothing', async () => {
     });
 
   await expect(read('key')).rejects.toThrow('ENOENT');
+});
+
+test('a recovery prints the command that puts the node’s own key in place', async () => {
+  await backUp();
+  const { binary } = await installToyClient(cwd);
+  await writeFile(join(cwd, 'genesis.json'), '{"config":{"qbft":{}}}');
+  const client = ['--binary', binary, '--genesis', 'genesis.json', '--datadir', 'data'];
+  const { steps } = RecoveryRunJson.parse((await cli('restore', 'run', '--dry-run', '--json', ...client)).json());
+  const [printed] = steps.find(({ id }) => id === 'node-files')?.directions ?? [];
+
+  await mkdir(join(cwd, 'data/geth'), { recursive: true });
+  const words = printed?.run.replace('FILE', 'identity.txt').split(' ').slice(1) ?? [];
+  expect(await cli(...words)).toMatchObject({ exit: 0 });
+  expect(await read('data/geth/nodekey')).toBe(KEYS.own.text.slice(2));
 });
 
 test('`plan` says whether the backups have a key', async () => {
