@@ -8,6 +8,7 @@ import { isChainNode } from '#config/order.ts';
 import { getRestoreAgeLimit } from '#config/restore/restore-policy.ts';
 import { canServeTest, getRestoreTestSeconds, WEEKLY_TESTS } from '#config/restore/restore-tests.ts';
 import type { Config } from '#config/schema.ts';
+import { isMachineNode } from '#config/sections/machines.ts';
 import { getBackupNodes } from '#config/sets/backup-nodes.ts';
 import { getConfiguredSchedule, getTimeOfDay } from '#config/sets/every.ts';
 import { type Setting, setting } from '#core/checks/remedy.ts';
@@ -44,6 +45,7 @@ export async function listConfiguredCheckedNodes(
     ...getConfiguredSchedule(config, node),
     at: getTimeOfDay(node),
     isOnAws: isBackedUpOnAws(config, node),
+    hasMachine: isMachineNode(node),
     addedAt: addedTimes.get(node.name),
     queuedAt: queued?.get(getConfiguredSchedule(config, node).chain ?? node.name),
     since,

@@ -77,7 +77,7 @@ export interface ConfiguredSchedule {
   readonly at?: string | undefined;
   /** Whether EventBridge starts the runs, unless `hasMachine`. */
   readonly isOnAws: boolean;
-  /** Only for the watchdog: the node's machine starts the runs, and another alarm reports if that is down. */
+  /** The node's machine starts the runs, and another alarm reports if that is down. */
   readonly hasMachine?: boolean | undefined;
   /** The chain whose settings in the vault override `enabled` and `everySeconds`. */
   readonly chain?: string | undefined;

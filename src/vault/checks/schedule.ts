@@ -89,7 +89,9 @@ export async function readNextRun(
   if (found === undefined) return {};
   const { schedule, silenceSeconds, stoppedService, isRecurring, seenAt, due, next } = found;
   const isSeen = seenAt !== undefined && getAgeSeconds(seenAt, due) <= MAX_SILENCE_SECONDS;
-  const isRunning = schedule.isOnAws || (isSeen && isRecurring && stoppedService === undefined);
+  // Only the node's own machine has its heartbeat.
+  const isElsewhere = schedule.isOnAws || (schedule.hasMachine === true && schedule.heartbeat === undefined);
+  const isRunning = isElsewhere || (isSeen && isRecurring && stoppedService === undefined);
   const isAtWork = isRunning && silenceSeconds <= MAX_SILENCE_SECONDS;
   return {
     ...(seenAt && { schedulerSeenAt: seenAt.toISOString() }),

@@ -172,6 +172,9 @@ test('`status` elsewhere shows both nodes, and does not look for their folders',
   expect(stdout).toMatch(/shop\/\d/);
   expect(stdout).toMatch(/cafe/);
   expect(stdout).not.toContain(join(home, 'absent'));
+  // Only the machine of shop has run.
+  expect(stdout).toMatch(/cafe: no scheduler/);
+  expect(stdout).not.toMatch(/shop[^\n]*: no scheduler/);
 });
 
 test('the role that restores decrypts the backup and takes the next; the stack then copies, prunes, watches and reports', async () => {

@@ -4,6 +4,7 @@ import { delimiter, join } from 'node:path';
 import { isBackedUpOnAws } from '#config/aws/capture-sources.ts';
 import type { Config } from '#config/schema.ts';
 import { findSecretReferences, readSecret } from '#config/secrets.ts';
+import { isMachineNode } from '#config/sections/machines.ts';
 import { getStackName } from '#core/aws/deployed-names.ts';
 import {
   type CheckFinding,
@@ -49,7 +50,9 @@ export const notificationsCheck: Check = {
 const listReceivers = (notify: object): string[] =>
   Object.keys(notify).filter((key) => key !== 'repeatEvery' && key !== 'smtp');
 
-const isServedHere = (config: Config): boolean => config.nodes.some((node) => !isBackedUpOnAws(config, node));
+/** The stack raises the alarms of a node that has a `machine`, and notices its silence. */
+const isServedHere = (config: Config): boolean =>
+  config.nodes.some((node) => !isBackedUpOnAws(config, node) && !isMachineNode(node));
 
 /** On AWS, CloudWatch notices a silent watchdog. */
 function recommendDeadMansSwitch(config: Config): CheckFinding[] {
