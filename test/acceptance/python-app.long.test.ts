@@ -33,6 +33,13 @@ wide = lh.Ledgerhold(more, "Backup", network="wide", recovery_workflow=True, rol
         lh.NodeProps(name="dumped", protocol="canton", vpc=network, components={"participant": lh.ComponentProps(database=address)},
             deployment=lh.DeploymentProps(kubernetes={"namespace": "ledger", "deployments": ["participant"]})),
     ])
+wallets = Stack(app, "Wallets")
+machine = iam.Role(wallets, "Machine", assumed_by=iam.ServicePrincipal("ec2.amazonaws.com"))
+lh.Ledgerhold(wallets, "Backup", network="wallets", nodes=[
+    lh.NodeProps(name="shop", protocol="lightning", machine=machine, folder="/var/lib/lightning/bitcoin", accept_loss=["channels"]),
+    lh.NodeProps(name="master", protocol="multichain", machine=machine, blockchain="chain-1", rpc="http://127.0.0.1:6446", rpc_user="backup",
+        rpc_password=secrets.Secret(wallets, "Rpc"), wallet_passphrase=secrets.Secret(wallets, "Passphrase"), wallet_folder="/dev/shm"),
+])
 for alarm in [wide.alarms[0], wide.paging_alarms[-1]]:
     alarm.add_insufficient_data_action(aws_cloudwatch_actions.SnsAction(wide.alarm_topic))
 wide.state_machines[0].metric_throttled().create_alarm(more, "Throttled", threshold=1, evaluation_periods=1)
@@ -69,6 +76,14 @@ const wide = new Ledgerhold(more, 'Backup', { network: 'wide', recoveryWorkflow:
     { name: 'dumped', protocol: 'canton', vpc: network, components: { participant: { database: address } },
       deployment: { kubernetes: { namespace: 'ledger', deployments: ['participant'] } } },
   ] });
+import { ServicePrincipal } from 'aws-cdk-lib/aws-iam';
+const wallets = new Stack(stack.node.root, 'Wallets');
+const machine = new Role(wallets, 'Machine', { assumedBy: new ServicePrincipal('ec2.amazonaws.com') });
+new Ledgerhold(wallets, 'Backup', { network: 'wallets', nodes: [
+  { name: 'shop', protocol: 'lightning', machine, folder: '/var/lib/lightning/bitcoin', acceptLoss: ['channels'] },
+  { name: 'master', protocol: 'multichain', machine, blockchain: 'chain-1', rpc: 'http://127.0.0.1:6446', rpcUser: 'backup',
+    rpcPassword: new Secret(wallets, 'Rpc'), walletPassphrase: new Secret(wallets, 'Passphrase'), walletFolder: '/dev/shm' },
+] });
 for (const alarm of [wide.alarms[0], wide.pagingAlarms.at(-1)])
   alarm.addInsufficientDataAction(new aws_cloudwatch_actions.SnsAction(wide.alarmTopic));
 wide.stateMachines[0].metricThrottled().createAlarm(more, 'Throttled', { threshold: 1, evaluationPeriods: 1 });
@@ -132,10 +147,13 @@ const isWanted = existsSync(join(PYTHON_TOOLS, 'installed')) || process.env['CI'
   });
 
   test.each([
-    ['Ledger', 'AWS::RDS::DBInstance'],
+    ['Ledger', 'ledgerhold-acme_Probe_canton-1'],
+    ['Ledger', 'drills of canton-1'],
     ['More', 'AWS::ECS::TaskDefinition'],
     ['More', 'AWS::EKS::AccessEntry'],
     ['More', 'ledgerhold-wide-Recovery'],
+    ['Wallets', '/var/lib/lightning/bitcoin'],
+    ['Wallets', 'walletPassphrase'],
     ['Ledgerhold-wide-Second', 'AWS::S3::Bucket'],
     ['Member', 'account-regional'],
   ])('Python, with the installed wheel, synthesizes the same resources as TypeScript: %s', (stack, expected) => {

@@ -66,6 +66,13 @@ export class ExampleApp {
     this.source = this.source.replace(from, to);
   }
 
+  /** Replaces the default probe with one that the props ask for, and names each component's database. */
+  requestProbe(): void {
+    this.edit("createDatabase('Participant')", "{ database: $&, positions: { databaseName: 'participant' } }");
+    this.edit("createDatabase('App')", "{ database: $&, positions: { databaseName: 'app' } }");
+    this.edit("protocol: 'canton',", 'probe: { vpc }, $&');
+  }
+
   /** The app comes from stdin, so that it finds this checkout's packages. */
   async runCdk(...args: readonly string[]): Promise<string> {
     const file = join(this.ministack.home, 'app.ts');
@@ -76,9 +83,14 @@ export class ExampleApp {
   /** Deploys the stacks of `source`, and assumes the on-call role, which is new if the stack is. */
   async deploy(stacks = '--all'): Promise<void> {
     await this.runCdk('deploy', stacks, '--require-approval', 'never');
+    this.onCall = await this.assumeRole(/^OnCall/);
+  }
+
+  /** The emulator with the credentials of one of the stack's roles. */
+  async assumeRole(logicalId: RegExp): Promise<Ministack> {
     const { ministack } = this;
     const { connection, env } = ministack;
-    const name = await this.findResource('IAM::Role', /^OnCall/);
+    const name = await this.findResource('IAM::Role', logicalId);
     // The emulator takes the root's access key for the account.
     const role = {
       RoleArn: `arn:aws:iam::${connection.credentials.accessKeyId}:role/${name}`,
@@ -87,7 +99,7 @@ export class ExampleApp {
     const { Credentials } = await new STSClient(connection).send(new AssumeRoleCommand(role));
     const { AccessKeyId = '', SecretAccessKey = '', SessionToken = '' } = Credentials ?? {};
     const credentials = { accessKeyId: AccessKeyId, secretAccessKey: SecretAccessKey, sessionToken: SessionToken };
-    this.onCall = {
+    return {
       ...ministack,
       connection: { ...connection, credentials },
       env: {
