@@ -5,6 +5,7 @@ import { DescribeDBSnapshotsCommand, RDSClient } from '@aws-sdk/client-rds';
 import { SFNClient } from '@aws-sdk/client-sfn';
 import { expect, test } from '@jest/globals';
 import { createS3Vault } from '#aws/s3/vault.ts';
+import { assertNothingDenied } from '#scripts/demo-aws/check-permissions.ts';
 import { findPostgres } from '#scripts/emulator/rds.ts';
 import { runStateMachine } from '../support/emulators/deployed-app.ts';
 import { describeWithEmulator } from '../support/emulators/emulator.ts';
@@ -15,7 +16,7 @@ import { openEmulatorSite, type Site } from '../support/emulators/site.ts';
 import { createToyCanton } from '../support/emulators/toy-canton.ts';
 import { describeWithPostgres } from '../support/postgres.ts';
 import { buildPreviousRelease, hasPreviousRelease } from '../support/previous-release.ts';
-import { getReleasedExample } from '../support/released.ts';
+import { getReleasedExample, readReleasedReadmeApp } from '../support/released.ts';
 
 const SECOND = '222222222222';
 const SECOND_STACK = 'Ledgerhold-acme-Second';
@@ -98,5 +99,26 @@ describeWithEmulator('ministack', 'the previous release’s example app, with a 
       },
       1_800_000,
     );
+  }),
+);
+
+describeWithEmulator('ministack', 'the example in the previous release’s README', (python) =>
+  describeWithPostgres('with PostgreSQL', () => {
+    test('is deployed unchanged, and takes a backup that its probe has checked', async () => {
+      await using stops = new AsyncDisposableStack();
+      const started = await startMinistack(python, { enforced: true, postgres: await findPostgres() });
+      const emulator = stops.adopt(started, (each) => each.stop());
+      const example = await ExampleApp.prepare(emulator);
+      example.source = readReleasedReadmeApp();
+      await example.deploy();
+
+      // The excerpt has one instance.
+      await createToyCanton((_, database) => example.connect('participant', database));
+      expect(await example.runOnCall('backup')).toMatchObject({ ok: true });
+      const { assessment } = await example.runOnCall('status');
+      expect(assessment.recovery).toMatchObject([{ restorable: 'yes', backup: 'canton-1/1' }]);
+      expect(JSON.stringify(assessment)).not.toContain('not checked');
+      assertNothingDenied(emulator);
+    }, 1_800_000);
   }),
 );

@@ -4,6 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, test } from '@jest/globals';
 import { App, Stack } from 'aws-cdk-lib';
+import { Template } from 'aws-cdk-lib/assertions';
 import { CloudAssembly } from 'aws-cdk-lib/cx-api';
 import { parse } from 'yaml';
 import { parseConfig } from '#config/parse.ts';
@@ -11,7 +12,12 @@ import { MemberBucket } from '#lib/cdk.ts';
 import { createAllStacks } from '#lib/stacks/all-stacks.ts';
 import { UNBUNDLED } from '#lib/steps/step-lambda.ts';
 import { listCdkItems, listOutputItems } from '#scripts/public-interface.ts';
-import { getReleasedExample, readReleasedItems, readReleasedLines } from '../support/released.ts';
+import {
+  getReleasedExample,
+  readReleasedItems,
+  readReleasedLines,
+  readReleasedReadmeApp,
+} from '../support/released.ts';
 
 const ROOT = join(import.meta.dirname, '../..');
 
@@ -58,13 +64,32 @@ test.each([...resourcesByExample])(
   },
 );
 
-test('upgrading a CDK app with the last release’s construct keeps its data and outputs', () => {
-  const source = readFileSync(getReleasedExample('cdk-app.ts.txt'), 'utf8');
+function synthesize(source: string): CloudAssembly {
   const input = source.replace("'ledgerhold/cdk'", "'./lib/cdk.ts'");
-  const outdir = join(folder, 'construct');
+  const outdir = mkdtempSync(join(folder, 'out-'));
   const env = { ...process.env, CDK_OUTDIR: outdir, CDK_CONTEXT_JSON: JSON.stringify({ [UNBUNDLED]: true }) };
   execFileSync(process.execPath, ['--input-type=module-typescript', '--eval', input], { cwd: ROOT, env });
-  const assembly = new CloudAssembly(outdir);
+  return new CloudAssembly(outdir);
+}
+
+/** `cdk` deploys no stack that has one. */
+const listRefusals = ({ stacks }: CloudAssembly) =>
+  stacks.flatMap(({ messages }) => messages).filter(({ level }) => level === 'error');
+
+test('the example in the last release’s README is not refused, and its database is as without the construct', () => {
+  const source = readReleasedReadmeApp();
+  const assembly = synthesize(source);
+  expect(listRefusals(assembly)).toEqual([]);
+
+  const findDatabases = ({ stacks }: CloudAssembly) =>
+    stacks.map(({ template }) => Template.fromJSON(template).findResources('AWS::RDS::DBInstance'));
+  const withoutConstruct = source.replace(/^import { Ledgerhold }.*$/m, '').replace('const backup =', 'return;\n$&');
+  expect(findDatabases(assembly)).toEqual(findDatabases(synthesize(withoutConstruct)));
+});
+
+test('upgrading a CDK app with the last release’s construct keeps its data and outputs', () => {
+  const assembly = synthesize(readFileSync(getReleasedExample('cdk-app.ts.txt'), 'utf8'));
+  expect(listRefusals(assembly)).toEqual([]);
   const now = resourcesOf(assembly);
   expect(listLostOutputs('cdk-app', assembly)).toEqual([]);
   expect(readReleasedLines('construct.txt').filter((line) => !now.has(line))).toEqual([]);
