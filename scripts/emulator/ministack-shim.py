@@ -8,12 +8,13 @@ Its CloudFormation gives a bucket the locks of objects and the account-regional 
 to a secret by its ARN. A function's URL is on the emulator, where MiniStack gives an address at AWS. A deleted stack
 still lists its resources.
 Where IAM decides, a call of RDS is about each resource that it names, and one that lists snapshots or databases about
-all of that kind, and not about everything. A simulation of policies is about its principal.
+all of that kind, and not about everything. A simulation of policies is about its principal, and a call for a dashboard
+about that dashboard.
 Its scheduler says to a target at which time it was due; MiniStack leaves the placeholder of that time as it is.
 Only the schedules of every minute fire, so that no test depends on the time of day or on how long it takes.
 CloudTrail knows the calls of RDS by their names, where MiniStack takes them from the address of a call alone.
 A search of a log for members of JSON finds the lines that have them, where MiniStack finds every line.
-Policies may ask for the tags of a database, whether a write of S3 has a condition, and whether it creates an object; a session's principal is its
+Policies may ask for the tags of a database, a metric's namespace, whether a write of S3 has a condition, and whether it creates an object; a session's principal is its
 role; and a copy that may not replace anything does not.
 A running execution that is started again, by the same name with the same input, is that execution, and no error.
 A stack cannot create a secret, role or alarm whose name is taken, where MiniStack writes over it; and a list of secrets
@@ -160,6 +161,8 @@ def resource_or_snapshot(service, method, path, headers, body, query, region, ac
     arn = resource_of(service, method, path, headers, body, query, region, account)
     if service == "iam" and arn == "*":
         return iam_actions._query_param(query, "PolicySourceArn") or arn
+    if service == "monitoring" and b'"DashboardName"' in body:
+        return f"arn:aws:cloudwatch::{account}:dashboard/{json.loads(body)['DashboardName']}"
     return rds_access.list_resources(query, region, account) if service == "rds" else arn
 
 
@@ -365,6 +368,18 @@ def object_context_of_write(action, query, path, headers):
 
 
 iam_actions._s3_object_context = object_context_of_write
+
+field_context = iam_actions.request_field_context
+
+
+def field_context_with_namespace(service, action, body, *args):
+    context = field_context(service, action, body, *args)
+    if action == "cloudwatch:PutMetricData" and body.startswith(b"{"):
+        context["cloudwatch:namespace"] = json.loads(body)["Namespace"]
+    return context
+
+
+iam_actions.request_field_context = field_context_with_namespace
 
 SESSION = re.compile(r"^arn:(\S+?):sts::(\d+):assumed-role/([^/]+)/.*$")
 resolve_condition_key = iam_evaluator._resolve_condition_key

@@ -82,6 +82,7 @@ export const PARTS: Readonly<Record<string, readonly string[]>> = {
     'test/lambdas/denied-calls',
     'test/emulators/archive',
     'test/emulators/cdk-app',
+    'test/emulators/estate',
     'test/emulators/moto-rds',
     'test/emulators/rds',
     'test/emulators/recovery',

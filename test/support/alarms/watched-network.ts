@@ -19,6 +19,8 @@ export interface WatchedNetwork {
    * Invokes the deployed watchdog as its schedule does. Resolves to the alarms that fire if its metrics stay the same.
    */
   raised(): Promise<string[]>;
+  /** The same call. Resolves to the metrics. */
+  measure(): Promise<Datapoint[]>;
   /** All messages in the log of a step, by a part of its name, such as `RetainNode`. */
   outputOf(step: string): Promise<string[]>;
   /** `aws …`, with the answer as JSON. */
@@ -50,15 +52,17 @@ export async function watchStack(ministack: Ministack, stack: string): Promise<O
     '--function-name',
     watchdog.Target.Arn,
   );
+  const measure = async () => {
+    const since = Date.now();
+    for (const { Target } of watches) await invoke(ministack, Target);
+    return parseEmbeddedMetrics(await fetchLogLines(aws, LoggingConfig.LogGroup, since));
+  };
   return {
     aws,
     schedules,
     watched: Environment.Variables,
-    raised: async () => {
-      const since = Date.now();
-      for (const { Target } of watches) await invoke(ministack, Target);
-      return listRaisedAlarms(alarms, parseEmbeddedMetrics(await fetchLogLines(aws, LoggingConfig.LogGroup, since)));
-    },
+    measure,
+    raised: async () => listRaisedAlarms(alarms, await measure()),
     outputOf: async (step) => {
       const { logGroups } = await aws<{ logGroups: { logGroupName: string }[] }>(
         'logs',
@@ -107,7 +111,8 @@ async function setUpOperatorShell(
   return { cwd, env: { ...ministack.env, PATH, HOME: ministack.home, AWS_EC2_METADATA_DISABLED: 'true' } };
 }
 
-async function invoke({ connection }: Ministack, { Arn, Input }: Scheduled['Target']): Promise<void> {
+/** Invokes the function of a schedule. Rejects with its error. */
+export async function invoke({ connection }: Ministack, { Arn, Input }: Scheduled['Target']): Promise<void> {
   const lambda = new LambdaClient(connection);
   try {
     const answer = await lambda.send(new InvokeCommand({ FunctionName: Arn, Payload: Buffer.from(Input) }));
@@ -135,17 +140,22 @@ async function fetchLogLines(aws: WatchedNetwork['aws'], group: string, since: n
   return events.flatMap(({ message }) => message.split('\n')).filter((line) => line.startsWith('{'));
 }
 
-/** The deployed template's alarms on Ledgerhold's own metrics. */
-async function readDeployedAlarms(ministack: Ministack, stack: string): Promise<AlarmProperties[]> {
+/** The deployed template's alarms on the metrics of a namespace. */
+export async function readDeployedAlarms(
+  ministack: Ministack,
+  stack: string,
+  namespace = 'Ledgerhold',
+): Promise<AlarmProperties[]> {
   const template = await readFile(join(ministack.home, 'cdk.out', `${stack}.template.json`), 'utf8');
   const { Resources } = JSON.parse(template) as { Resources: Record<string, { Type: string; Properties: unknown }> };
   return Object.values(Resources)
     .filter(({ Type }) => Type === 'AWS::CloudWatch::Alarm')
     .map(({ Properties }) => Properties as AlarmProperties)
-    .filter(({ Namespace }) => Namespace === 'Ledgerhold');
+    .filter(({ Namespace }) => Namespace === namespace);
 }
 
-const listRaisedAlarms = (alarms: readonly AlarmProperties[], metrics: readonly Datapoint[]): string[] =>
+/** The alarms that fire if these metrics stay the same. */
+export const listRaisedAlarms = (alarms: readonly AlarmProperties[], metrics: readonly Datapoint[]): string[] =>
   alarms
     .filter((alarm) => evaluateAlarm(alarm, Array(alarm.EvaluationPeriods).fill(metrics)) === 'ALARM')
     .map(({ AlarmName }) => AlarmName.replace('ledgerhold-acme_', ''))

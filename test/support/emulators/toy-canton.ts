@@ -1,7 +1,7 @@
 import type { Client } from 'pg';
 import { startSimulatedLedgerTraffic } from '#cli/demo/network/causal-load.ts';
 import { createDemoTables, formatHexOffset, type Sql } from '#cli/demo/network/databases.ts';
-import { createDemoParticipant } from '#cli/demo/network/participant.ts';
+import { createDemoParticipant, type DemoParticipant } from '#cli/demo/network/participant.ts';
 
 export type Component = 'participant' | 'app';
 type Connect = (component: Component, database: string) => Promise<Client>;
@@ -35,7 +35,10 @@ async function openDatabases(connect: Connect) {
 }
 
 /** Creates a database on each component's server, with the component's name. The node is stopped. */
-export async function createToyCanton(connect: Connect): Promise<ToyCanton> {
+export async function createToyCanton(
+  connect: Connect,
+  identity: DemoParticipant = createDemoParticipant('participant'),
+): Promise<ToyCanton> {
   async function query(component: Component, sql: string, database: string = component) {
     const client = await connect(component, database);
     try {
@@ -48,7 +51,7 @@ export async function createToyCanton(connect: Connect): Promise<ToyCanton> {
     await query(component, `CREATE DATABASE ${component}`, 'postgres');
   const empty = await openDatabases(connect);
   try {
-    await createDemoTables(empty, createDemoParticipant('participant'));
+    await createDemoTables(empty, identity);
   } finally {
     await empty.close();
   }

@@ -14,7 +14,7 @@ export class LightningSite implements Site {
   name = 'shop';
   /** Where the config expects the node. */
   machine = 'old';
-  #node!: Lightningd;
+  node!: Lightningd;
   #config!: { readonly nodes: readonly object[] };
 
   static async create(): Promise<LightningSite> {
@@ -23,7 +23,7 @@ export class LightningSite implements Site {
     site.network = await createMockNetwork();
     await site.operator.install(site.machine);
     await site.doByHand('start-shop');
-    await site.network.peer.openChannel(site.#node);
+    await site.network.peer.openChannel(site.node);
     return site;
   }
 
@@ -32,8 +32,8 @@ export class LightningSite implements Site {
     assertSucceeded(Answer.parse(await operator.backUp(machine)));
     this.#config = JSON.parse(readFileSync(join(operator.dir(machine), 'ledgerhold.yaml'), 'utf8'));
 
-    await network.peer.pay(this.#node, await this.#node.createInvoice(PAYMENT_SAT));
-    await this.#node.kill();
+    await network.peer.pay(this.node, await this.node.createInvoice(PAYMENT_SAT));
+    await this.node.kill();
     operator.lose(machine);
   }
 
@@ -50,11 +50,11 @@ export class LightningSite implements Site {
   }
 
   async doByHand(step: string): Promise<void> {
-    if (step.startsWith('start-')) this.#node = await this.network.start(this.operator.dir(this.machine));
+    if (step.startsWith('start-')) this.node = await this.network.start(this.operator.dir(this.machine));
   }
 
   async explainNotRecovered(): Promise<string | undefined> {
-    const { balanceSat, hasLostState } = await this.#node.hearPeer();
+    const { balanceSat, hasLostState } = await this.node.hearPeer();
     const isCurrent = !hasLostState && balanceSat === PUSHED_SAT + PAYMENT_SAT;
     return isCurrent ? undefined : `the channel has an old state, with ${balanceSat} sat`;
   }
