@@ -28,7 +28,7 @@ describeWithEmulator('ministack', 'the archive of a node in RDS', (python) =>
     beforeAll(async () => {
       emulator = await startMinistack(python, { enforced: true, postgres: await findPostgres() });
       example = await ExampleApp.prepare(emulator);
-      example.requestProbe();
+      example.requestProtection();
       example.edit('const storageEncryptionKey', `${MORE_ENDPOINTS}\n$&`);
       example.edit("name: 'canton-1',", '$& archive: { every: Duration.days(3), retention: { yearly: 7 } },');
       await example.deploy();

@@ -15,7 +15,9 @@ describeWithEmulator('ministack', 'the example app', (python) =>
 
     beforeAll(async () => {
       emulator = await startMinistack(python, { enforced: true, postgres: await findPostgres() });
-      example = await ExampleApp.deploy(emulator);
+      example = await ExampleApp.prepare(emulator);
+      await example.deploy();
+      await example.startNode();
     });
     afterAll(async () => {
       await example?.node.stop().catch(() => {});

@@ -35,7 +35,7 @@ import { pollUntilDefined } from '../support/processes.ts';
 
 /*
  * IAM is enforced, PostgreSQL is behind each instance, and the role of `grantRestore` runs the commands from outside the
- * VPC. The example is unedited until its stack is lost. What is not real:
+ * VPC. The example asks for its probe and its restore tests. What is not real:
  * - The node is a toy, which the test starts and stops.
  * - The test calls the watchdog, and evaluates the template's alarms on its metrics. No topic gets a message.
  * - The test fills the second vault, and starts the scheduled run with the schedule's input.

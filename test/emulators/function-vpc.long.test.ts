@@ -23,6 +23,7 @@ describeWithEmulator('ministack', 'the example app with all functions in its VPC
     beforeAll(async () => {
       emulator = await startMinistack(python, { enforced: true, postgres: await findPostgres() });
       example = await ExampleApp.prepare(emulator);
+      example.requestProtection();
       example.edit('const storageEncryptionKey', `${MORE_ENDPOINTS}\n$&`);
       example.edit("network: 'acme',", '$& vpc, testRestoreVpc: vpc,');
       await example.deploy();

@@ -125,7 +125,7 @@ function defineTests(python: string): void {
 
     example = await ExampleApp.prepare(ministack);
     // The function for EKS runs in the subnets of a probe that was asked for.
-    example.requestProbe();
+    example.requestProtection();
     example.edit("network: 'acme',", '$& recoveryWorkflow: true,');
     example.edit("name: 'canton-1',", `$& deployment: { eks: ${EKS} },`);
     example.edit(

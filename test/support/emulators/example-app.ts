@@ -31,18 +31,24 @@ export class ExampleApp {
   }
 
   /**
-   * Deploys the example, and starts the node.
-   * @param props Further props of the construct, as code. Without them, the example is unedited.
+   * Deploys the example with `requestProtection`, and starts the node.
+   * @param props Further props of the construct, as code.
    * @param nodeProps The same for its node.
    */
   static async deploy(ministack: Ministack, props = '', nodeProps = ''): Promise<ExampleApp> {
     const example = await ExampleApp.prepare(ministack);
+    example.requestProtection();
     if (props !== '') example.edit("network: 'acme',", `$& ${props},`);
     if (nodeProps !== '') example.edit("name: 'canton-1',", `$& ${nodeProps},`);
     await example.deploy();
-    example.node = await createToyCanton((component, database) => example.connect(component, database));
-    await example.node.start();
+    await example.startNode();
     return example;
+  }
+
+  /** Creates the toy node in the deployed databases. */
+  async startNode(): Promise<void> {
+    this.node = await createToyCanton((component, database) => this.connect(component, database));
+    await this.node.start();
   }
 
   /** The unedited example in a prepared account. Nothing is deployed, and it has no toy node. */
@@ -66,11 +72,12 @@ export class ExampleApp {
     this.source = this.source.replace(from, to);
   }
 
-  /** Replaces the default probe with one that the props ask for, and names each component's database. */
-  requestProbe(): void {
+  /** Asks for the probe and the restore tests instead of leaving them to the defaults, and names each database. */
+  requestProtection(): void {
     this.edit("createDatabase('Participant')", "{ database: $&, positions: { databaseName: 'participant' } }");
     this.edit("createDatabase('App')", "{ database: $&, positions: { databaseName: 'app' } }");
     this.edit("protocol: 'canton',", 'probe: { vpc }, $&');
+    this.edit("network: 'acme',", 'testRestoreEvery: Duration.days(30), $&');
   }
 
   /** The app comes from stdin, so that it finds this checkout's packages. */

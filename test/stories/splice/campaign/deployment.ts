@@ -24,7 +24,7 @@ const ecs = { services: [createService('participant')], apps: [createService('ap
 export async function deployValidatorStack(example: ExampleApp, tokenUrl: string): Promise<void> {
   const login = `url: '${VALIDATOR_URL}', tokenUrl: '${tokenUrl}', clientId: 'backup'`;
   const secret = "new Secret(stack, 'Client', { generateSecretString: { excludePunctuation: true } })";
-  example.requestProbe();
+  example.requestProtection();
   example.edit('import { Topic }', "import { Secret } from 'aws-cdk-lib/aws-secretsmanager';\n$&");
   const ecsNames = 'Cluster, ContainerImage, FargateService, FargateTaskDefinition';
   example.edit('import { Topic }', `import { ${ecsNames} } from 'aws-cdk-lib/aws-ecs';\n$&`);

@@ -17,7 +17,7 @@ export async function deployAccount(python: string, stack: AsyncDisposableStack)
 
   const example = await ExampleApp.prepare(ministack);
   const components = [...NODE_ROLES, 'cantonbft' as const].map(formatComponent);
-  example.requestProbe();
+  example.requestProtection();
   example.edit("network: 'acme',", '$& recoveryWorkflow: true,');
   example.edit("name: 'canton-1',", `name: '${NODE}',`);
   example.edit('{ participant, app }', `{ ${components.join(', ')} }`);
