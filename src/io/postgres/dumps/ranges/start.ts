@@ -84,16 +84,10 @@ export async function switchToRanges({ archive, head, bytes }: FirstDump, option
   if (obstacle !== undefined) return { archive, obstacle };
   if (head === undefined) return { archive, obstacle: 'the archive of this pg_dump cannot be read' };
 
-  try {
-    const started = await startRanges(head, bytes, options);
-    if (started !== undefined) return started;
-
-    await options.programs.close();
-    return { archive };
-  } catch (error) {
-    await options.programs.close();
-    return { archive, obstacle: getErrorMessage(error) };
-  }
+  const keepFirst = (error: unknown): StartedDump => ({ archive, obstacle: getErrorMessage(error) });
+  const started = (await startRanges(head, bytes, options).catch(keepFirst)) ?? { archive };
+  if (started.readers === undefined) await options.programs.close();
+  return started;
 }
 
 /** The stream stays open, even if its head is unreadable. */
