@@ -85,6 +85,8 @@ export { VerifyJson as VerifyResult } from '#features/verify/backups-json.ts';
 export { ChainFilesJson as ChainFilesResult } from '#features/verify/chain-files-json.ts';
 export { DumpsJson as DumpsResult } from '#features/verify/dumps-json.ts';
 export { CantonExportJson as CantonExportResult } from '#ledgers/canton/export/json.ts';
+export { CantonCommitmentsJson as CantonCommitmentsResult } from '#ledgers/canton/import/commitments.ts';
+export { CantonImportJson as CantonImportResult } from '#ledgers/canton/import/json.ts';
 export { AcceptNoPruningJson as AcceptNoPruningResult } from '#ledgers/canton/restore/accept-no-pruning.ts';
 export { DeduplicationJson as DeduplicationResult } from '#ledgers/canton/restore/await-dedup.ts';
 export { RestoredUsersJson as RestoredUsersResult } from '#ledgers/canton/restore/users.ts';

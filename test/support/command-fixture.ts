@@ -71,6 +71,8 @@ export async function createCommandFixture(
       formatCommand: (words) => `ledgerhold ${words}`,
       readDumpRows: async function* () {},
       readDatabaseRows: async function* () {},
+      streamDumpSql: async function* () {},
+      streamDatabaseSql: async function* () {},
       readRdsUsers: async () => ({}),
       findNewestSet: async (): Promise<Manifest | undefined> => undefined,
       openComponent: () => Promise.reject(new NoSuchSet('validator-1', [])),

@@ -191,6 +191,11 @@ export const EXAMPLES: Readonly<Record<string, readonly Example[]>> = {
     ['Show the parties and contracts in the newest backup', 'canton export --identity identity.txt'],
     ['Write the import files of a stopped participant', 'canton export --from database --to export'],
   ],
+  'canton prepare-import': [
+    ['Write the hashes that the external parties sign', 'canton prepare-import export --to import'],
+    ['Verify their signatures', 'canton prepare-import export --signatures signatures.jsonl --to import-signed'],
+  ],
+  'canton commitments': [['Check the contracts after an import', 'canton commitments --since 2026-11-21T08:00:00Z']],
   'rotation begin': [['Back up the new key of a node', 'rotation begin --key FINGERPRINT']],
   'rotation status': [['See whether the old key may be revoked', 'rotation status']],
   demo: [['Try everything on toy nodes', 'demo']],

@@ -19,16 +19,20 @@ const PURPOSE_FIELDS = [
 const PUBLIC_KEY_FIELD = 3;
 
 /** Canton hashes an Ed25519 key without this start of its X.509 form. */
-const ED25519_PREFIX = Buffer.from('302a300506032b6570032100', 'hex');
+export const ED25519_PREFIX = Buffer.from('302a300506032b6570032100', 'hex');
 /** `HashPurpose.PublicKeyFingerprint`. */
-const FINGERPRINT_PURPOSE = Buffer.from([0, 0, 0, 12]);
+const FINGERPRINT_PURPOSE = 12;
 /** The multihash prefix of SHA-256. */
 const SHA256_PREFIX = '1220';
 
-function computeFingerprint(key: Buffer): string {
+/** In hexadecimal digits. `purpose` is the number of a `HashPurpose`. */
+export const computeCantonHash = (purpose: number, bytes: Buffer): string =>
+  `${SHA256_PREFIX}${sha256(Buffer.concat([Buffer.of(0, 0, 0, purpose), bytes]))}`;
+
+export function computeFingerprint(key: Buffer): string {
   const isEd25519 = key.subarray(0, ED25519_PREFIX.length).equals(ED25519_PREFIX);
   const hashed = isEd25519 ? key.subarray(ED25519_PREFIX.length) : key;
-  return `${SHA256_PREFIX}${sha256(Buffer.concat([FINGERPRINT_PURPOSE, hashed]))}`;
+  return computeCantonHash(FINGERPRINT_PURPOSE, hashed);
 }
 
 export interface UsedKey extends AnnouncedKey {

@@ -72,6 +72,9 @@ export interface DumpCommandPorts extends LedgerCommandPorts {
   readDumpRows(dump: AsyncIterable<Uint8Array> | string, tables: readonly string[]): AsyncIterable<DumpedRow>;
   /** Yields all rows of these tables from the live database that the config names for a role. */
   readDatabaseRows(role: string, tables: readonly string[]): AsyncIterable<DumpedRow>;
+  /** Like the two above, as unparsed SQL. */
+  streamDumpSql(dump: AsyncIterable<Uint8Array>, tables: readonly string[]): AsyncIterable<Uint8Array>;
+  streamDatabaseSql(role: string, tables: readonly string[]): AsyncIterable<Uint8Array>;
   /** The users in a role's live database in RDS, whose rows only its VPC can reach. Empty for any other database. */
   readRdsUsers(role: string): Promise<DatabaseUsers>;
 }

@@ -102,6 +102,14 @@ describeWithPostgres('a participant’s ACS commitments', () => {
       ['mill', 1, 3],
     ] as const)
       await addPeriod(name, hoursAgo, state);
+    const compare = (hoursAgo: number, ...more: string[]) =>
+      json('canton', 'commitments', '--since', new Date(Date.now() - hoursAgo * 3_600_000).toISOString(), ...more);
+    expect(await compare(3.5, '--except', toId('mill'), `PAR::${toId('quarry')}`)).toMatchObject({
+      code: 'COMMITMENTS_MATCH',
+    });
+    expect(await compare(2)).toMatchObject({ code: 'COMMITMENTS_DIFFER', disagreeing: [toId('mill')], unanswered: 2 });
+    expect(await compare(0)).toMatchObject({ code: 'UNANSWERED', agree: 0, disagree: 0 });
+
     expect(await json('backup')).toMatchObject({ code: 'SEALED' });
     const lasting = [{ level: 'notify', message: expect.stringMatching(/those of quarry::\w+ since \S+$/) }];
     expect(await find()).toMatchObject(lasting);

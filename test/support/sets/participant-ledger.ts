@@ -62,6 +62,8 @@ export interface Holding {
   readonly maintainers?: readonly string[];
   readonly synchronizer?: string;
   readonly argument?: Buffer;
+  /** Default: `TEMPLATE`. */
+  readonly template?: string;
 }
 
 export interface Created {
@@ -77,6 +79,8 @@ interface HostOptions {
   readonly store?: number;
   readonly version?: 30 | 31;
   readonly keys?: readonly Buffer[];
+  /** Default: 3. */
+  readonly serial?: number;
   readonly validFrom?: number;
   readonly validUntil?: number;
   readonly isProposal?: boolean;
@@ -95,12 +99,14 @@ export class ParticipantLedger {
   /** The number of the last event, which is also its offset. */
   #event = 0;
   readonly #start: number;
+  readonly #uid: string;
 
   /** `now`: about the record time of its events. */
-  constructor(now: Date) {
+  constructor(now: Date, uid = UID) {
+    this.#uid = uid;
     this.#start = (now.getTime() - 60_000) * 1000;
     const { rows } = this;
-    rows.common_node_id.push(UID.split('::'));
+    rows.common_node_id.push(uid.split('::'));
     rows.flyway_schema_history.push(['5.0'], ['8.0'], [null]);
     for (const synchronizer of SYNCHRONIZERS) {
       rows.common_static_strings.push(
@@ -117,7 +123,7 @@ export class ParticipantLedger {
   }
 
   host(party: string, options: HostOptions = {}): this {
-    const { hosts = [UID], version = 31, keys } = options;
+    const { hosts = [this.#uid], version = 31, keys } = options;
     const participants = hosts.map((host) => encodeMessage([1, text(host)], [2, 2n]));
     const signing = keys && encodeMessage(...repeat(1, keys), [2, 1n]);
     const mapping = encodeMessage([1, text(party)], [2, 1n], ...repeat(3, participants), [
@@ -133,13 +139,31 @@ export class ParticipantLedger {
     return this.#addTopology(party, 18, encodeMessage([16, mapping]), { version: 30 });
   }
 
-  create({ signatories, observers = [], maintainers, synchronizer = ONE, argument }: Holding): Created {
+  /** `codes`: the kinds of mappings that the key may sign. Default: all. */
+  delegate(namespace: string, key: Buffer, codes?: readonly number[], options: HostOptions = {}): this {
+    const mapping = encodeMessage([1, text(namespace)], [2, key], [6, codes && encodeMessage([1, Buffer.from(codes)])]);
+    return this.#addTopology(`::${namespace}`, 1, encodeMessage([1, mapping]), options);
+  }
+
+  decentralize(namespace: string, threshold: number, owners: readonly string[]): this {
+    const mapping = encodeMessage([1, text(namespace)], [2, BigInt(threshold)], ...repeat(3, owners.map(text)));
+    return this.#addTopology(`::${namespace}`, 3, encodeMessage([3, mapping]), {});
+  }
+
+  vet(participant: string, packages: readonly string[], options: HostOptions = {}): this {
+    const vetted = packages.map((id) => encodeMessage([1, text(id)]));
+    const mapping = encodeMessage([1, text(participant)], ...repeat(4, vetted));
+    return this.#addTopology(participant, 8, encodeMessage([8, mapping]), options);
+  }
+
+  create({ signatories, observers = [], maintainers, synchronizer = ONE, argument, template }: Holding): Created {
+    const [packageName = '', module = '', entity = ''] = (template ?? TEMPLATE).split(':');
     const internalId = this.#event + 1;
     const id = `00${digest(`contract ${internalId}`)}ca121220${digest(`suffix ${internalId}`)}`;
     const instance = encodeMessage(
       [1, Buffer.from(id, 'hex')],
-      [2, text('tokens')],
-      [3, encodeMessage([1, text(PACKAGE)], [2, text('Token')], [2, text('Holding')], [3, text('Holding')])],
+      [2, text(packageName)],
+      [3, encodeMessage([1, text(PACKAGE)], ...repeat(2, module.split('.').map(text)), [3, text(entity)])],
       [4, argument],
       ...repeat(5, signatories.map(text)),
       ...repeat(6, observers.map(text)),
@@ -178,7 +202,7 @@ export class ParticipantLedger {
   /** Moves the ledger end to the last event, and returns its offset. */
   commit(): number {
     const time = this.#start + this.#event;
-    this.rows.lapi_parameters = [[this.#event, this.#event, UID]];
+    this.rows.lapi_parameters = [[this.#event, this.#event, this.#uid]];
     this.rows.lapi_ledger_end_synchronizer_index = SYNCHRONIZERS.map((each) => [getIndex(each), time]);
     this.rows.common_sequenced_events = [[getStore(ONE), time]];
     return this.#event;
@@ -222,8 +246,11 @@ export class ParticipantLedger {
   }
 
   #addTopology(party: string, type: number, mapping: Buffer, options: HostOptions): this {
-    const { store = getStore(ONE), version = 31, validFrom = 1, validUntil = null } = options;
-    const transaction = encodeMessage([1, encodeMessage([1, 1n], [2, 3n], [3, mapping])], [2, BigInt(version)]);
+    const { store = getStore(ONE), version = 31, serial = 3, validFrom = 1, validUntil = null } = options;
+    const transaction = encodeMessage(
+      [1, encodeMessage([1, 1n], [2, BigInt(serial)], [3, mapping])],
+      [2, BigInt(version)],
+    );
     const instance = wrapVersionedMessage(encodeMessage([1, transaction]));
     const [identifier = '', namespace = ''] = party.split('::');
     const operation = options.isRemoval ? 2 : 1;

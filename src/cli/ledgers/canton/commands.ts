@@ -3,7 +3,7 @@ import type { CommandEntry } from '../../command.ts';
 export const cantonCommands: readonly CommandEntry[] = [
   {
     name: 'canton',
-    summary: 'commands for Canton participants: export',
+    summary: 'commands for Canton participants: export, prepare-import, commitments',
     load: () => import('./canton.ts'),
   },
   {

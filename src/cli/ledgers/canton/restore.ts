@@ -25,6 +25,7 @@ export function defineCantonRestore(command: Command, act: HandlerFactory): void
     .command('users')
     .description('create the users, rights and parties that a restored Canton participant lacks; changes no others')
     .option('--dry-run', 'compare, and change nothing')
+    .option('--export <folder>', 'for a new participant: take the users from `canton export`, and create no party')
     .option('--caught-up', 'before Canton 3.6: confirm that it has caught up, so that parties are created too')
     .action(act(runRestoreUsers));
   command

@@ -4,15 +4,15 @@ export const ERROR_NAMES_BY_KIND = {
     AgeDamaged AnswerUnreadable ArchiveDamaged ArtifactDamaged BackupDamaged BackupKeyGone BlockDamaged BodyTooLarge
     CatchUpRefused ChainBroken ChainDamaged ChainFileDamaged ChecksumsWrong CompressionDamaged CopiedKeyMissing
     CopiesDiffer CopiesLost CopyDamaged CopyRefused DemoFailed DrillSnapshotGone DumpDamaged EncodedBody
-    EntryDamaged EnvelopeDamaged EvidenceBlocked ForeignDatabase ForeignParticipant GenesisOutdated HistoryDamaged
-    HsmSecretOfOtherNode HsmSecretUnusable IdentitiesUnusable ImportRefused KeyOfOtherAddress KeysDamaged LogDamaged
-    MaintenanceBlocked NeedMissing NetworkGenesisRefused NoPrivateKeys NoSuchKey NodeFellIll NodeUnsuited
-    NotADocument NotASnapshot NotAToken NotIdentities NotJsonRpc NotLedgerApi NotMultiChain NotSvIdentities
-    ObjectTooLarge OlderState OrderViolated OtherBlock OtherGenesis PgBackRestDamaged PostgresPackageChanged
-    RebuildFailed RecordUntrusted RecoveryWouldFork RedirectRefused ReplicaUnusable RestoreIncomplete
-    RestoreTestFailed RestoredChainDiffers RestoredDiffers RetentionRefused RlpInvalid SealsWrong SequencerHangs
-    SequencersForked SetNotSound SnapshotGone StaleSet StateNotReached StatePruned StoredLimitExceeded TarDamaged
-    UsersDamaged ValidatorsWrong VaultOutdated WalletDamaged WrongDatabase`,
+    EntryDamaged EnvelopeDamaged EvidenceBlocked ExportDamaged ForeignDatabase ForeignParticipant GenesisOutdated
+    HistoryDamaged HsmSecretOfOtherNode HsmSecretUnusable IdentitiesUnusable ImportRefused KeyOfOtherAddress
+    KeysDamaged LogDamaged MaintenanceBlocked NeedMissing NetworkGenesisRefused NoPrivateKeys NoSuchKey NodeFellIll
+    NodeUnsuited NotADocument NotASnapshot NotAToken NotIdentities NotJsonRpc NotLedgerApi NotMultiChain
+    NotSvIdentities ObjectTooLarge OlderState OrderViolated OtherBlock OtherGenesis PgBackRestDamaged
+    PostgresPackageChanged RebuildFailed RecordUntrusted RecoveryWouldFork RedirectRefused ReplicaUnusable
+    RestoreIncomplete RestoreTestFailed RestoredChainDiffers RestoredDiffers RetentionRefused RlpInvalid SealsWrong
+    SequencerHangs SequencersForked SetNotSound SnapshotGone StaleSet StateNotReached StatePruned
+    StoredLimitExceeded TarDamaged UsersDamaged ValidatorsWrong VaultOutdated WalletDamaged WrongDatabase`,
   usage: `
     AddressUnusable ApiUnknown BadPostgresSource Bzip2Missing ClientKeyUnusable ClientMissing ClientTooNew
     ConfigInvalid ConfigMissing ConfigUnverified CredentialsRefused CyclicOrder DatabaseUnusable DeploymentOutdated
@@ -27,10 +27,10 @@ export const ERROR_NAMES_BY_KIND = {
     OtherForm OutputsMissing OutsideLog OwnerUnreachable PartyHintUnknown PlanUnreadable RdsRefused
     RecoveryInputInvalid ReplicaNotHere ReplicaSource RestartLocksWallet RetainedUnusable RpcHostRefused RpcRefused
     SdkMissing SecondAccountRefused SecretBeingDeleted SecretKeyUnusable SecretMissing SecretUnusable SeenUnreadable
-    ServersCrossed SettingsUnreadable SettingsUnusable SharedSource SnapshotRefused SnapshotsEnded SourceUnusable
-    StandbyMissing StepFunctionsRefused SuccessorRefused TarEntryRefused TimeRefused TooOldToRollForward
-    ToolOlderThanServer UnknownComponent UnknownNode UnknownProtocol UnsafeAuthRefused UsageError WatchRefused
-    WrongChainName WrongIdentity WrongPassword`,
+    ServersCrossed SettingsUnreadable SettingsUnusable SharedSource SignaturesUnreadable SnapshotRefused
+    SnapshotsEnded SourceUnusable StandbyMissing StepFunctionsRefused SuccessorRefused TarEntryRefused TimeRefused
+    TooOldToRollForward ToolOlderThanServer UnknownComponent UnknownNode UnknownProtocol UnsafeAuthRefused
+    UsageError WatchRefused WrongChainName WrongIdentity WrongPassword`,
   unknown: `
     BackupExpired BlockNotRebuilt DatabaseUnseen DumpTaskUnknown GenesisUnconfirmed HashRuleUnclear
     HealthAddressInUse KeptSettingMissing NoNewBlock NodeNotStarted NotADump OptionsLeftOut ParticipantUnreadable
@@ -45,7 +45,7 @@ export const ERROR_NAMES_BY_KIND = {
     DeploymentUnusable DrillRunning DumpTaskRivalled FallNotAccepted FenceMissing FillUnfinished FolderInUse
     ForeignSubscription FreshIdentity HistoryExists IdentityChanged IdentityUnread InstanceNameTaken KeyTaken
     KeysOfOtherNode MemberActRefused MemberApiRefused MemberRefused NeedUnusable NetworkWouldFork NewerSetThere
-    NewerSignerUnknown NoRoomToRestore NoSafeSet NodeLockedOut NodeNotContinued NodeRuns NotLeftOver
+    NewerSignerUnknown NoRoomToRestore NoSafeSet NodeLockedOut NodeNotContinued NodeRuns NotImported NotLeftOver
     NotReadyToRestore NotTheOwner NothingToRecover ObjectRefused OldNodeActive OldServerActive OtherChain
     OtherParticipant OtherShipper PartialRestore PartialUndo ParticipantIdTaken PlanOutdated PoolerInBetween
     PredecessorNotEnded PrivateStateMissing ProbeRefused PromotionOvertaken QuotaReached RecoveryConflict

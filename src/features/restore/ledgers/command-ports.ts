@@ -5,7 +5,7 @@ import { LedgerholdError } from '#core/errors.ts';
 import type { FactQuery } from '#core/sets/facts.ts';
 import type { Vault } from '#core/vault.ts';
 import type { PostgresSource } from '#io/postgres/connection.ts';
-import { readDatabaseRows, readDumpRows } from '#io/postgres/dumped-rows.ts';
+import { readDatabaseRows, readDumpRows, streamDatabaseSql, streamDumpSql } from '#io/postgres/dumped-rows.ts';
 import type { DumpCommandPorts, LedgerCommandPorts } from '#protocols/contracts/ledger-command.ts';
 import { resolveTrustedKeys } from '#vault/logs/trust.ts';
 import { createLedgerRecords, type Deletion } from '#vault/records/ledger-records.ts';
@@ -55,10 +55,11 @@ export function createLedgerCommandPorts(
     readDumpRows: (dump, tables) =>
       readDumpRows(typeof dump === 'string' ? ctx.resolvePath(dump) : dump, tables, { environment: ctx.childEnv }),
     readDatabaseRows: async function* (role, tables) {
-      const database = await findDatabaseByRole(ctx, node, role);
-      if (database === undefined)
-        throw new UsageError(describeMissingAddress(role), 'Write it into the config, or give a dump.');
-      yield* readDatabaseRows(database, tables, { environment: ctx.childEnv });
+      yield* readDatabaseRows(await requireDatabaseByRole(ctx, node, role), tables, { environment: ctx.childEnv });
+    },
+    streamDumpSql: (dump, tables) => streamDumpSql(dump, tables, { environment: ctx.childEnv }),
+    streamDatabaseSql: async function* (role, tables) {
+      yield* streamDatabaseSql(await requireDatabaseByRole(ctx, node, role), tables, { environment: ctx.childEnv });
     },
     readRdsUsers: (role) => readRdsUsers(ctx, node, role),
     readUserFile: (path, maxBytes) => readFileWithSizeLimit(ctx.resolvePath(path), maxBytes),
@@ -121,6 +122,12 @@ async function findDatabaseByRole(ctx: Context, node: SetNode, role: string): Pr
   const { components, databases } = await prepareSetNode(ctx, node);
   const part = components.find((each) => each.role === role);
   return part && databases.get(part.component);
+}
+
+async function requireDatabaseByRole(ctx: Context, node: SetNode, role: string): Promise<PostgresSource> {
+  const database = await findDatabaseByRole(ctx, node, role);
+  if (database !== undefined) return database;
+  throw new UsageError(describeMissingAddress(role), 'Write it into the config, or give a dump.');
 }
 
 async function readRdsUsers(ctx: Context, node: SetNode, role: string): Promise<DatabaseUsers> {

@@ -9,9 +9,9 @@ import type { ParticipantContents } from '#protocols/canton/export/contents.ts';
 import { type ReadParticipant, readParticipant } from '#protocols/canton/export/read-participant.ts';
 import { getPartyHint, type SelectionOptions } from '#protocols/canton/export/selection.ts';
 import { type History, listCautions, listRefusals, mayCatchUp } from '#protocols/canton/export/verdict.ts';
-import { ExportWriter } from './files.ts';
+import { ExportWriter, INDEX_FILE, USERS_FILE } from './files.ts';
 import { Inquiry } from './inquiry.ts';
-import type { ExportResult } from './json.ts';
+import { EXPORT_FORMAT, type ExportResult } from './json.ts';
 import { inquireInDatabases, inquireInSequencers } from './live-history.ts';
 import { recordExport } from './records.ts';
 import { type ExportContext, hasVault, openSource, type Source, type SourceRequest } from './source.ts';
@@ -37,8 +37,10 @@ export async function exportParticipant(ctx: ExportContext, request: ExportReque
     if (result.refusals.length > 0) return result;
 
     const { files } = writer;
-    const index = { format: 'ledgerhold/canton-export/1', ...result, files };
-    writer.finish({ format: 'ledgerhold/canton-users/1', at: result.at, ...users }, index);
+    writer.finish({
+      [USERS_FILE]: { format: 'ledgerhold/canton-users/1', at: result.at, ...users },
+      [INDEX_FILE]: { format: EXPORT_FORMAT, ...result, files },
+    });
     ctx.signal.throwIfAborted();
     if (hasVault(ctx)) await recordExport(ctx, result);
     return { ...result, folder, files };

@@ -6,15 +6,15 @@ import type { ExportFiles } from './json.ts';
 import { attemptWrite, OutputFile } from './output-file.ts';
 
 const DARS = 'dars';
-const USERS = 'users.json';
+export const USERS_FILE = 'users.json';
 const OUTDATED = 'possibly-outdated.jsonl';
 export const INDEX_FILE = 'export.json';
 
 const MAX_NAME_LENGTH = 120;
 
-/** Writes an export into an empty folder. Methods throw `FileNotWritten`. */
+/** Writes import files into an empty folder. Methods throw `FileNotWritten`. */
 export class ExportWriter implements ExportSink, Disposable {
-  readonly files: ExportFiles = { contracts: [], dars: [], users: USERS };
+  readonly files: ExportFiles = { contracts: [], dars: [], users: USERS_FILE };
   readonly #folder: string;
   readonly #names = new Set<string>();
   /** The files that still grow, by synchronizer or by `OUTDATED`. */
@@ -40,16 +40,19 @@ export class ExportWriter implements ExportSink, Disposable {
     file.add(Buffer.from(`${JSON.stringify({ synchronizer, ...contract })}\n`));
   }
 
-  addDar({ mainPackage, name, version }: Dar, bytes: Buffer): void {
+  /** Returns the file's path from the folder. */
+  addDar({ mainPackage, name, version }: Dar, bytes: Buffer): string {
     const file = this.#chooseName(`${name}-${version}-${mainPackage.slice(0, 8)}`, '.dar', `${DARS}/`);
     this.files.dars.push({ mainPackage, file });
     this.#writeFile(file, [bytes]);
+    return file;
   }
 
-  finish(users: object, index: object): void {
+  /** Closes the files that grow, and writes these by name: a text as it is, and anything else as JSON. */
+  finish(documents: Readonly<Record<string, object | string>>): void {
     for (const file of this.#open.values()) file.finish();
-    this.#writeFile(USERS, encodeJson(users));
-    this.#writeFile(INDEX_FILE, encodeJson(index));
+    for (const [name, document] of Object.entries(documents))
+      this.#writeFile(name, typeof document === 'string' ? [Buffer.from(document)] : encodeJson(document));
   }
 
   [Symbol.dispose](): void {

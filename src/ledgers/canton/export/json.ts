@@ -2,6 +2,8 @@ import * as z from 'zod';
 import { ParticipantContents } from '#protocols/canton/export/contents.ts';
 import { Refusal } from '#protocols/canton/export/verdict.ts';
 
+export const EXPORT_FORMAT = 'ledgerhold/canton-export/1';
+
 /** The operator's statement that the participant never ran after the exported state. */
 export const Statement = z.object({ neverRanAfter: z.number(), by: z.string() });
 export type Statement = z.infer<typeof Statement>;

@@ -97,7 +97,12 @@ function noteRefusal({ counters, members }: KnownReading, inquiry: Inquiry): voi
   if (Number(position?.value) / 1000 >= Date.parse(own.recordTime)) inquiry.refusedBy.push(own.synchronizer);
 }
 
-async function openLiveDatabase(ctx: Context, node: SetNode, component: string, role: string): Promise<LiveDatabase> {
+export async function openLiveDatabase(
+  ctx: Context,
+  node: SetNode,
+  component: string,
+  role: string,
+): Promise<LiveDatabase> {
   const postgres = findPostgres(node, component);
   if (postgres === undefined)
     return { node, role, source: undefined, reader: openRdsDatabase(ctx, toRdsComponent(node, component)) };
@@ -106,7 +111,7 @@ async function openLiveDatabase(ctx: Context, node: SetNode, component: string, 
   return { node, role, source, reader: createDirectReader(source, getProtocol(node.protocol), ctx.childEnv) };
 }
 
-async function requirePosition({ node, role, reader }: LiveDatabase): Promise<KnownReading> {
+export async function requirePosition({ node, role, reader }: LiveDatabase): Promise<KnownReading> {
   const reading = getProtocol(node.protocol).positions.read(role, await reader.readPositions());
   if (reading.status === 'known') return reading;
   throw new DatabaseUnseen(reading.reason, 'Check that the config names the right database.');

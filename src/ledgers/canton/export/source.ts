@@ -62,9 +62,14 @@ export async function openSource(ctx: ExportContext, request: SourceRequest): Pr
   return { title: from ?? 'a copy of the database', isOwnDatabase: false, node, openSql };
 }
 
-async function openOwnDatabase(ctx: Context, request: SourceRequest): Promise<Source> {
+/** The participant in the config that the request names, or the only one. Throws `UsageError`. */
+export function requireOwnParticipant(ctx: Context, request: SourceRequest): { node: SetNode; component: string } {
   const node = requireParticipantNode(ctx, request.node);
-  const component = requireParticipant(node.name, listParticipants(node.components), request.component);
+  return { node, component: requireParticipant(node.name, listParticipants(node.components), request.component) };
+}
+
+async function openOwnDatabase(ctx: Context, request: SourceRequest): Promise<Source> {
+  const { node, component } = requireOwnParticipant(ctx, request);
   const database = await resolveDatabase(ctx, node, component);
   return {
     title: `the database of ${node.name}/${component}`,

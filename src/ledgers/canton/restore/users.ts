@@ -11,6 +11,7 @@ import { openDecryption } from '#features/shared/decryption.ts';
 import { withRecording } from '#features/shared/evidence/recording.ts';
 import type { Json } from '#features/shared/json.ts';
 import { createNodePorts } from '#features/shared/ledgers/ledger-ports.ts';
+import { UsageError } from '#features/shared/usage-error.ts';
 import { parseUsersDocument, UsersDocument } from '#protocols/canton/canton-users/document.ts';
 import { createLedgerApi } from '#protocols/canton/canton-users/ledger-api.ts';
 import { type RestoreUsersResult, restoreMissingResources } from '#protocols/canton/canton-users/restore-users.ts';
@@ -19,11 +20,14 @@ import { getProtocol } from '#protocols/registry.ts';
 import { requireSetBySelector } from '#vault/logs/manifests.ts';
 import { openDecodedArtifactStream } from '#vault/transfer/artifact.ts';
 import { loadCheckedSet, type VerifiedSet, type VerifySetOptions } from '#vault/verify/verified-set.ts';
+import { readExportedUsers } from '../import/exported.ts';
 import { findCaptureBeforeRestore } from './users/captures.ts';
 
 export interface RestoreUsersRequest extends ComponentSource {
   /** Default: the last capture before the participant was restored. */
   readonly set?: string;
+  /** The folder of `canton export`, whose users a new participant gets. */
+  readonly export?: string;
   readonly dryRun?: boolean;
   /** Before Canton 3.6: the operator confirms that the participant has caught up, so that parties are created too. */
   readonly caughtUp?: boolean;
@@ -31,6 +35,7 @@ export interface RestoreUsersRequest extends ComponentSource {
 
 export interface RestoredUsers extends RestoreUsersResult {
   readonly status: 'PREVIEWED' | 'USERS_RESTORED' | 'USERS_MISSING';
+  /** The backup, or the export's folder. */
   readonly set: string;
   readonly capturedAt: string;
   readonly ledgerApi: string;
@@ -40,24 +45,41 @@ export interface RestoredUsers extends RestoreUsersResult {
 /** Creates the users, rights, identity providers and parties that a restored participant is missing. */
 export async function restoreUsers(ctx: Context, request: RestoreUsersRequest): Promise<RestoredUsers> {
   const node = requireCantonUsersNode(ctx.config, request.node);
-  const vault = await ctx.openVault();
-  const options = { vault, publicKeys: await ctx.readTrustedKeys(), lookupProtocol: getProtocol, signal: ctx.signal };
-  const capture =
-    request.set === undefined
-      ? await choosePreRestoreUsersCapture(ctx, node.name, options)
-      : (await requireSetBySelector(vault, request.set, node.name)).manifest.value;
-  const set = await loadCheckedSet(capture.node, capture.seq, options);
-  const read = (each: Context) => readVerifiedUsers(each, set, request.identity);
-  const { dryRun = false, caughtUp = false } = request;
-  const users = await (dryRun ? read(ctx) : withRecording(ctx, 'restore users', read));
+  const { dryRun = false, caughtUp = false, export: folder } = request;
+  if (folder !== undefined && request.set !== undefined)
+    throw new UsageError('the users have only one source', 'Give either --export or --set.');
+  const { set, users } =
+    folder === undefined
+      ? await readCapturedUsers(ctx, node.name, request)
+      : { set: folder, users: await readExportedUsers(ctx.resolvePath(folder)) };
+
   const ports = createNodePorts(ctx, () => ctx.clock.now(), ctx.signal);
   const result = await restoreMissingResources(createLedgerApi(node, ports), users, {
     dryRun,
     caughtUp,
+    isExport: folder !== undefined,
     now: ports.now,
   });
   const status = dryRun ? 'PREVIEWED' : result.failed.length === 0 ? 'USERS_RESTORED' : 'USERS_MISSING';
-  return { status, ...result, set: set.report.set, capturedAt: users.at, ledgerApi: node.ledgerApi, dryRun };
+  return { status, ...result, set, capturedAt: users.at, ledgerApi: node.ledgerApi, dryRun };
+}
+
+async function readCapturedUsers(
+  ctx: Context,
+  node: string,
+  request: RestoreUsersRequest,
+): Promise<{ readonly set: string; readonly users: UsersDocument }> {
+  const vault = await ctx.openVault();
+  const options = { vault, publicKeys: await ctx.readTrustedKeys(), lookupProtocol: getProtocol, signal: ctx.signal };
+  const capture =
+    request.set === undefined
+      ? await choosePreRestoreUsersCapture(ctx, node, options)
+      : (await requireSetBySelector(vault, request.set, node)).manifest.value;
+  const set = await loadCheckedSet(capture.node, capture.seq, options);
+
+  const read = (each: Context) => readVerifiedUsers(each, set, request.identity);
+  const users = await (request.dryRun === true ? read(ctx) : withRecording(ctx, 'restore users', read));
+  return { set: set.report.set, users };
 }
 
 /** Chooses the newest capture from before the participant's restore. Later ones are missing what the restore lost. */

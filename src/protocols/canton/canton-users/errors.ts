@@ -22,5 +22,10 @@ export const UsersDamaged = defineError('UsersDamaged', 'violation', (what: stri
 
 export const OtherParticipant = defineError('OtherParticipant', 'refused', (running: string, captured: string) => [
   `the running participant is ${running}, and the backed-up users are those of ${captured}`,
-  'Check `ledgerApi`. A participant with a new id has new parties: create their users by hand.',
+  'Check `ledgerApi`. For a new participant that has imported an export, give --export FOLDER.',
+]);
+
+export const NotImported = defineError('NotImported', 'refused', (running: string) => [
+  `the running participant ${running} hosts no party of this export`,
+  'Check `ledgerApi`, and run the script of `ledgerhold canton prepare-import` first.',
 ]);

@@ -8,7 +8,7 @@ import {
   type MissingResources,
 } from './compare.ts';
 import type { Party, UsersDocument } from './document.ts';
-import { LedgerApiFailed, OtherParticipant } from './errors.ts';
+import { LedgerApiFailed, NotImported, OtherParticipant } from './errors.ts';
 import type { LedgerApi } from './ledger-api.ts';
 import { fetchSynchronizerTimes } from './times.ts';
 
@@ -31,19 +31,22 @@ export interface RestoreUsersOptions {
   readonly dryRun: boolean;
   /** The operator confirms that the participant has caught up. Used only if the API reports no synchronizer times. */
   readonly caughtUp: boolean;
+  /** The document is an old participant's export. */
+  readonly isExport?: boolean;
   readonly now: () => Date;
 }
 
 /**
  * Creates the captured resources that a running participant is missing. Changes and removes nothing, so it is safe to
- * rerun after an interruption. Rejects with `OtherParticipant`, or an error of `LedgerApi`.
+ * rerun after an interruption. Rejects with `OtherParticipant`, `NotImported`, or an error of `LedgerApi`.
  */
 export async function restoreMissingResources(
   api: LedgerApi,
-  captured: UsersDocument,
-  { dryRun, caughtUp, now }: RestoreUsersOptions,
+  document: UsersDocument,
+  { dryRun, caughtUp, isExport = false, now }: RestoreUsersOptions,
 ): Promise<RestoreUsersResult> {
   const running = await fetchUsersDocument(api, now);
+  const captured = isExport ? adoptExport(document, running) : document;
   if (running.participant !== captured.participant) {
     throw new OtherParticipant(running.participant, captured.participant);
   }
@@ -57,6 +60,16 @@ export async function restoreMissingResources(
 }
 
 const NOTHING = { created: [], failed: [] };
+
+/**
+ * Only an import may host an export's parties, because they need their contracts. A participant that hosts none of them
+ * may be a stranger, who must not get these users.
+ */
+function adoptExport(exported: UsersDocument, running: UsersDocument): UsersDocument {
+  const hosted = new Set(running.parties.map(({ party }) => party));
+  if (!exported.parties.some(({ party }) => hosted.has(party))) throw new NotImported(running.participant);
+  return { ...running, identityProviders: exported.identityProviders, users: exported.users };
+}
 
 /** Returns a function that explains why a party cannot be created through the API, or gives undefined if it can. */
 async function createPartyBlockerCheck(

@@ -94,22 +94,22 @@ export class Selection {
     return names.map((name) => this.#parties.get(name)).filter((party) => party !== undefined);
   }
 
-  #decide(
-    { signatories, observers }: Contract,
-    signers: readonly CountedParty[],
-    hosted: readonly CountedParty[],
-  ): Fate {
+  #decide(contract: Contract, signers: readonly CountedParty[], hosted: readonly CountedParty[]): Fate {
     const owners = hosted.filter(({ leftOut }) => leftOut === undefined);
     if (owners.length === 0) return 'other-party';
 
     // A new validator fetches these from Scan for the parties of its namespace, and soon merges their coins.
-    const isInScan = signatories.some(isDso) || observers.some(isDso);
-    if (isInScan && !this.#includeCoins && owners.some(({ party }) => party.endsWith(this.#namespace))) return 'splice';
+    const isLeftToSplice = !this.#includeCoins && isInScan(contract);
+    if (isLeftToSplice && owners.some(({ party }) => party.endsWith(this.#namespace))) return 'splice';
 
     // A contract cannot be spent without the confirmation of each signatory.
     return signers.some(({ otherHosts }) => otherHosts.length === 0) ? 'exported' : 'possibly-outdated';
   }
 }
+
+/** Whether Splice's DSO is a stakeholder. Scan has exactly these contracts. */
+export const isInScan = ({ signatories, observers }: Contract): boolean =>
+  signatories.some(isDso) || observers.some(isDso);
 
 const isDso = (party: string): boolean => party.startsWith('DSO::');
 

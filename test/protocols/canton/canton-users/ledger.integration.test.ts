@@ -1,4 +1,4 @@
-import { mkdtemp, rm, writeFile } from 'node:fs/promises';
+import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } from '@jest/globals';
@@ -195,6 +195,25 @@ describe('a participant restored to a time before its users were created', () =>
     await writeFile(join(cwd, 'other.yaml'), config(other.origin));
     const ended = await cli('restore', 'users', '--config', 'other.yaml', '--identity', 'identity.txt', '--json');
     expect([ended.exit, ended.json()]).toMatchObject([5, { code: 'OTHER_PARTICIPANT' }]);
+  });
+
+  test('a new participant gets an export’s users once it hosts one of its parties, and no party without contracts', async () => {
+    const users = [{ user: { id: 'carol', primaryParty: alice }, rights: [buildActAsRight(alice)] }];
+    const parties = [alice, bob].map((party) => ({ party, isLocal: true }));
+    const head = { format: 'ledgerhold/canton-users/1', participant: `PAR::${buildPartyId('old')}` };
+    const lists = { identityProviders: [], users, parties, packages: [], synchronizers: [] };
+    await mkdir(join(cwd, 'export'));
+    await writeFile(
+      join(cwd, 'export/users.json'),
+      JSON.stringify({ ...head, at: '2026-11-01T00:00:00.000Z', ...lists }),
+    );
+    const importUsers = () => json('restore', 'users', '--config', 'new.yaml', '--export', 'export');
+
+    expect(await importUsers()).toMatchObject({ code: 'NOT_IMPORTED' });
+    addParty(restored, alice);
+    expect(await importUsers()).toMatchObject({ code: 'USERS_RESTORED', byHand: [] });
+    expect(restored.users.get('carol')?.rights).toEqual([buildActAsRight(alice)]);
+    expect([...restored.parties.keys()]).toEqual([alice]);
   });
 });
 

@@ -15,8 +15,8 @@ export interface CantonConsole {
 }
 
 /** Starts one process for all nodes of the config, and none of the nodes. It writes `log/canton.log` in `cwd`. */
-export function startConsole(program: string, configFile: string, cwd: string): CantonConsole {
-  const child = spawn(program, ['daemon', '-c', configFile, '--manual-start', '--bootstrap', SCRIPT], { cwd });
+export function startConsole(program: string, configFile: string, cwd: string, script = SCRIPT): CantonConsole {
+  const child = spawn(program, ['daemon', '-c', configFile, '--manual-start', '--bootstrap', script], { cwd });
   const closed = once(child, 'close');
   const waiting = new Map<string, (outcome: string) => void>();
   let commands = 0;

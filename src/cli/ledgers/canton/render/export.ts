@@ -1,13 +1,11 @@
-import { join } from 'node:path';
 import type { RenderAdvice } from '#cli/command.ts';
 import { formatBulletSectionIfAny } from '#cli/render/restore/steps.ts';
 import { formatCount } from '#core/text/format-count.ts';
 import { formatTable } from '#features/shared/format.ts';
-import { INDEX_FILE } from '#ledgers/canton/export/files.ts';
 import type { ExportResult } from '#ledgers/canton/export/json.ts';
 import type { NamedContract } from '#protocols/canton/export/contents.ts';
 
-const PAGE = 'docs/protocols/canton-export.md';
+export const PAGE = 'docs/protocols/canton-export.md';
 const MAX_LISTED = 50;
 
 /** `isRequested`: the user has asked for files. */
@@ -88,22 +86,18 @@ function formatParties({ parties }: ExportResult): string[] {
   return [...table, ...formatRest(rows.length)];
 }
 
-function formatNextSteps({ folder, files }: ExportResult, render: RenderAdvice): string[] {
-  if (folder === undefined || files === undefined) return [];
-  // JSON's escapes are also Scala's.
-  const imports = files.contracts.map(
-    ({ synchronizer, file }) =>
-      `  participant.repair.import_acs(SynchronizerId.tryFromString(${JSON.stringify(synchronizer)}), ${JSON.stringify(join(folder, file))})`,
-  );
+function formatNextSteps({ folder }: ExportResult, render: RenderAdvice): string[] {
+  if (folder === undefined) return [];
   return [
     '',
-    `Never start the old participant again: each transaction would outdate these files.`,
-    render(`${INDEX_FILE} lists the files. To import them, follow ${PAGE}.`),
-    ...(imports.length === 0 ? [] : ['The step that imports the contracts is:', ...imports]),
+    'Never start the old participant again: each transaction would outdate these files.',
+    render(
+      `When the new participant has joined the synchronizers, continue with \`ledgerhold canton prepare-import\`: ${PAGE}`,
+    ),
   ];
 }
 
-const formatList = (title: string, lines: readonly string[]): string[] =>
+export const formatList = (title: string, lines: readonly string[]): string[] =>
   formatBulletSectionIfAny(title, [...lines.slice(0, MAX_LISTED), ...formatRest(lines.length)]);
 
 const formatRest = (count: number): string[] =>
@@ -113,4 +107,4 @@ const formatContract = ({ id, template, stakeholders }: NamedContract): string =
   `${id} (${template} of ${stakeholders.map(shorten).join(', ')})`;
 
 /** As Canton's console shows an id. */
-const shorten = (id: string): string => id.replace(/(::[0-9a-f]{12})[0-9a-f]{56}$/, '$1…');
+export const shorten = (id: string): string => id.replace(/(::[0-9a-f]{12})[0-9a-f]{56}$/, '$1…');

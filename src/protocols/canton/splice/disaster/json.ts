@@ -1,5 +1,6 @@
 import * as z from 'zod';
 import { Notice, WalletBinding } from '#core/restore/notices.ts';
+import { LeftBehind } from './left-behind.ts';
 import { SnapshotRecord } from './records.ts';
 
 const Lines = z.array(z.string());
@@ -31,6 +32,8 @@ export const RecoverJson = z.object({
   walletUsers: Lines.nullable(),
   /** The known wallet users who need their party back. */
   wallets: z.array(WalletBinding),
+  /** Null if neither the participant's database nor its dump was read. */
+  leftBehind: LeftBehind.nullable(),
   /** The warnings about payments and wallet users that `cautions` has as text. */
   notices: z.array(Notice),
   /** What the operator must know before the first step. */

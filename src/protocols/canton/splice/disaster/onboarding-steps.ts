@@ -19,6 +19,15 @@ import {
 } from './deployment.ts';
 import { parseParticipantId } from './participant-ids.ts';
 
+/** The steps that move what the identities leave behind. */
+export interface ExportSteps {
+  /** While the old databases can be read. */
+  readonly exporting: readonly ManualStep[];
+  /** While the new participant has its repair service. They also name the new databases in the config. */
+  readonly importing: readonly ManualStep[];
+  readonly users: readonly ManualStep[];
+}
+
 export interface Onboarding {
   /** The id of the new participant. */
   readonly id: string;
@@ -30,6 +39,7 @@ export interface Onboarding {
   readonly valuesFile: string | undefined;
   /** Set if an earlier replacement may host the parties. Otherwise Splice finds them on the old participant. */
   readonly partiesToMigrate: readonly string[] | undefined;
+  readonly exportSteps: ExportSteps;
   /** The steps that give the wallet users their parties back. */
   readonly walletSteps: readonly ManualStep[];
   /** The steps that replace keys which may be revoked. */
@@ -51,19 +61,23 @@ interface DeploymentSteps {
 export function buildOnboardingSteps(node: SpliceNode, onboarding: Onboarding): ManualStep[] {
   const compose = node.deployment?.compose;
   const kubernetes = findKubernetes(node.deployment);
-  const { id, file, valuesFile, walletSteps, rotationSteps, backup, podExec } = onboarding;
+  const { id, file, valuesFile, exportSteps, walletSteps, rotationSteps, backup, podExec } = onboarding;
   const { onboard, settle, remove } =
     kubernetes === undefined || valuesFile === undefined
       ? buildComposeSteps(node, compose ?? SPLICE_FOLDER, onboarding)
       : buildKubernetesSteps(kubernetes, valuesFile, onboarding);
   const participant = node.participant === undefined ? '' : `, and participant: ${id}`;
   const files = [file, valuesFile ?? []].flat().map(quoteShellPath).join(' ');
+  const configure = exportSteps.importing.length > 0 ? '' : `name the new databases in the config${participant}. Then `;
   return [
+    ...exportSteps.exporting,
     ...onboard,
+    ...exportSteps.importing,
     // Before the backup, so that it has the users.
     ...walletSteps,
+    ...exportSteps.users,
     {
-      title: `When the operator’s wallet shows the old balance, name the new databases in the config${participant}. Then back up the new participant:`,
+      title: `When the operator’s wallet shows the old balance, ${configure}back up the new participant:`,
       lines: [inPod(podExec, backup)],
     },
     // Until the backup has finished, the file may be the only copy.

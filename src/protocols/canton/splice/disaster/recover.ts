@@ -13,7 +13,9 @@ import type { SpliceNode } from '../schema.ts';
 import { readAppRecords } from './app-records.ts';
 import { findKubernetes, formatSteps, type ManualStep } from './deployment.ts';
 import { IdentitiesUnusable, NameRefused, NoIdentities } from './errors.ts';
+import { buildExportSteps } from './export-steps.ts';
 import { RecoverJson } from './json.ts';
+import { formatLeftBehind, type LeftBehind, readLeftBehind } from './left-behind.ts';
 import { buildOnboardingSteps, formatTemporaryValues, inPod, type Onboarding } from './onboarding-steps.ts';
 import { PUBLIC_KEY } from './options.ts';
 import {
@@ -52,6 +54,7 @@ export const recover: LedgerCommand<SpliceNode, DumpCommandPorts> = {
       flags: '--accept-revoked-keys',
       about: 'continue although the identities may name revoked keys, and print the rotation to make afterwards',
     },
+    { flags: '--skip-summary', about: 'do not read the old participant to list what the identities leave behind' },
   ],
   run: async (node, ports) => {
     const newId = parseNameOption(ports, 'newId', '--new-id');
@@ -80,6 +83,7 @@ export const recover: LedgerCommand<SpliceNode, DumpCommandPorts> = {
         { id: facts.id, given: hint, recorded: recorded.partyHint, earlier, app },
         ports,
       );
+      const leftBehind = await readLeftBehind(node, facts.id, ports);
       const chooseValuesFile = async (name: string) =>
         findKubernetes(node.deployment) &&
         ports.resolveNewFilePath(join(dirname(await chooseFile(name)), `values-${name}.yaml`));
@@ -117,12 +121,14 @@ export const recover: LedgerCommand<SpliceNode, DumpCommandPorts> = {
         file,
         valuesFile,
         partiesToMigrate,
+        exportSteps: buildExportSteps(node, reserved, leftBehind, ports),
         walletSteps: wallets.steps,
         rotationSteps: checked.doubt === undefined ? [] : listRotationSteps(node, reserved.id, facts, ports),
         backup: ports.formatCommand(`backup --node ${node.name} --reason config-change`),
         podExec: ports.podExec,
       };
-      return buildRecoveryResult(node, { taken: reserved, earlier, party, from, facts, checked, wallets, onboarding });
+      const recovery = { taken: reserved, earlier, party, from, facts, checked, wallets, leftBehind, onboarding };
+      return buildRecoveryResult(node, recovery);
     } finally {
       source.dump.fill(0);
     }
@@ -244,11 +250,13 @@ interface Recovery {
   readonly facts: IdentitiesFacts;
   readonly checked: CheckedIdentities;
   readonly wallets: WalletRecovery;
+  /** Or why it is not known. */
+  readonly leftBehind: LeftBehind | string;
   readonly onboarding: Onboarding;
 }
 
 function buildRecoveryResult(node: SpliceNode, recovery: Recovery) {
-  const { taken: reserved, earlier, party, from, facts, checked, wallets, onboarding } = recovery;
+  const { taken: reserved, earlier, party, from, facts, checked, wallets, leftBehind, onboarding } = recovery;
   const { correctedFrom, doubt } = checked;
   const { file, valuesFile, partiesToMigrate } = onboarding;
   const notices = [buildDeduplicationNotice(node.name), ...wallets.notices];
@@ -275,6 +283,7 @@ function buildRecoveryResult(node: SpliceNode, recovery: Recovery) {
     partiesToMigrate: partiesToMigrate ?? null,
     walletUsers: wallets.users ?? null,
     wallets: wallets.bindings,
+    leftBehind: typeof leftBehind === 'string' ? null : leftBehind,
     notices,
     cautions,
     steps,
@@ -298,8 +307,8 @@ function buildRecoveryResult(node: SpliceNode, recovery: Recovery) {
       ? []
       : ['                   If one of these recoveries is still in progress, do not start another.']),
     '',
-    'This brings back Canton Coin and names. It does not bring back data of other applications, external parties, or',
-    'parties that other participants host too. If a backup of databases is usable, restore that instead.',
+    ...formatLeftBehind(leftBehind),
+    'If a backup of databases is usable, restore that instead.',
     '',
     'Before you start:',
     ...cautions.map((caution) => `  - ${caution}`),

@@ -6,7 +6,6 @@ import type { Notice } from '#core/restore/notices.ts';
  */
 export const ONBOARDING_WARNINGS: readonly string[] = [
   'Purchased traffic stays with the old participant’s id, and is lost. Buy traffic for the new id, and give that id to anyone who buys traffic for you.',
-  'If the old participant is still readable, export other applications’ contracts and packages from it first, while it is disconnected from the synchronizer: docs/protocols/splice-disasters.md#before-you-onboard-again',
 ];
 
 /** Splice unhosts every party if it moves the one with the participant's name. Source: `ParticipantPartyMigrator.scala`. */

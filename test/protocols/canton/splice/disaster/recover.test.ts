@@ -80,7 +80,7 @@ describe('splice recover', () => {
       expect(lines + JSON.stringify(data)).not.toContain(keyPair);
   });
 
-  test('`splice recover` warns about payments, wallet users, external parties, traffic and contracts before its first step', async () => {
+  test('`splice recover` warns about payments, wallet users, external parties and traffic before its first step', async () => {
     const ports = fixture.ports({}, holding(buildIdentitiesDump('alice')));
     const { data, text } = await recover.run(nodeWith(compose()), ports);
 
@@ -89,7 +89,6 @@ describe('splice recover', () => {
       /no wallet user register.*parties of the wallet users are not known/,
       /external parties.*owner’s signature and its contracts/,
       /traffic.*is lost/,
-      /export other applications/,
     ];
     const [introduction] = text.join('\n').split('Stop the old node');
     for (const warning of warnings) expect(introduction).toMatch(warning);
@@ -279,7 +278,7 @@ describe('splice recover', () => {
       async (option, hints, options, warning) => {
         const { text } = await run(compose(`./start.sh -s https://sv.example.com ${option}`), hints, options);
         expect(text.join('\n')).toContain(`${option} -p acme-1 -o ''`);
-        expect(fixture.messages.at(-1)).toContain(warning);
+        expect(fixture.messages.at(-2)).toContain(warning);
       },
     );
   });

@@ -1,0 +1,75 @@
+import type { BaseContext } from '#features/shared/context.ts';
+import { createHttpCalls } from '#features/shared/ledgers/ledger-ports.ts';
+import { UsageError } from '#features/shared/usage-error.ts';
+import { isInScan } from '#protocols/canton/export/selection.ts';
+import type { Move } from '#protocols/canton/import/moves.ts';
+import { createScanContractReader } from '#protocols/canton/splice/scan-contracts.ts';
+import type { ExportWriter } from '../export/files.ts';
+import { type Exported, readExportedContracts } from './exported.ts';
+
+/** With it, a Splice validator would continue to buy traffic for the old participant. */
+const TOP_UP_STATE = ':Splice.Wallet.TopUpState:ValidatorTopUpState';
+
+const PROGRESS_PARTIES = 100;
+
+export const isToHost = ({ state }: Move): boolean => state === 'own' || state === 'signed';
+
+/**
+ * Copies the contracts of the parties that are hosted or will be. It leaves out those of the DSO, which archives and
+ * creates some without their party's participant: Splice has imported the present ones, or Scan has them.
+ */
+export async function copyExportedContracts(
+  { signal }: BaseContext,
+  exported: Exported,
+  moves: readonly Move[],
+  writer: ExportWriter,
+): Promise<{ readonly count: number; readonly isSplice: boolean }> {
+  let count = 0;
+  let isSplice = exported.leftOut.importedBySplice > 0;
+
+  for (const [synchronizer, ofSynchronizer] of Map.groupBy(moves, (move) => move.synchronizer)) {
+    const needy = ofSynchronizer.filter((move) => isToHost(move) || (move.state === 'hosted' && move.isOwn));
+    const parties = new Set(needy.map(({ party }) => party));
+
+    for await (const { bytes, contract } of readExportedContracts(exported, synchronizer)) {
+      signal.throwIfAborted();
+      isSplice ||= isInScan(contract);
+      const isWanted = [...contract.signatories, ...contract.observers].some((party) => parties.has(party));
+      if (!isWanted || isInScan(contract) || contract.template.endsWith(TOP_UP_STATE)) continue;
+
+      writer.addContract(synchronizer, bytes);
+      count += 1;
+    }
+  }
+  return { count, isSplice };
+}
+
+/** Adds the DSO's contracts of the parties that will be hosted, and returns their number. */
+export async function copyScanContracts(
+  ctx: BaseContext,
+  scan: string | undefined,
+  moves: readonly Move[],
+  writer: ExportWriter,
+): Promise<number> {
+  const byParty = Map.groupBy(moves.filter(isToHost), ({ party }) => party);
+  if (byParty.size === 0) return 0;
+  if (scan === undefined)
+    throw new UsageError(
+      'the parties need their present contracts with the DSO, such as Canton Coin, and only Scan has those',
+      'Give its address with --scan, such as https://scan.example.com.',
+    );
+
+  const fetchContracts = createScanContractReader(scan, createHttpCalls(ctx.signal));
+  const copied = new Set<string>();
+  for (const [index, [party, ofParty]] of [...byParty].entries()) {
+    if (index % PROGRESS_PARTIES === 0)
+      ctx.report({ type: 'progress', message: `asking Scan for the coins of party ${index + 1} of ${byParty.size}` });
+
+    for (const { bytes, synchronizer, contract } of await fetchContracts(party)) {
+      if (copied.has(contract.id) || !ofParty.some((move) => move.synchronizer === synchronizer)) continue;
+      copied.add(contract.id);
+      writer.addContract(synchronizer, bytes);
+    }
+  }
+  return copied.size;
+}
