@@ -6,6 +6,7 @@ import { quoteShellPath } from '#core/text/shell-quote.ts';
 import { sha256 } from '#io/crypto/digest.ts';
 import { readAllBytes, toByteStream } from '#io/streams/chunks.ts';
 import type { DumpCommandPorts, LedgerCommand, LedgerCommandPorts } from '#protocols/contracts/ledger-command.ts';
+import { listComponentsWithOwnRecords } from '#protocols/schema/resumes.ts';
 import { getBackupInstallation } from '../../installation.ts';
 import { type IdentitiesFacts, parseIdentitiesDump, parseIdentitiesFacts } from '../identities-schema.ts';
 import { readIdentityKeys } from '../identity-keys.ts';
@@ -29,7 +30,12 @@ import { type PartyHint, resolvePartyHint } from './party-hint.ts';
 import { type CheckedIdentities, ensurePresentKeys } from './present-keys.ts';
 import { buildRotationSteps } from './rotation-steps.ts';
 import { planWalletRecovery, type WalletRecovery } from './wallet-steps.ts';
-import { buildDeduplicationNotice, describeExternalParties, ONBOARDING_WARNINGS } from './warnings.ts';
+import {
+  buildDeduplicationNotice,
+  buildOwnRecordsNotice,
+  describeExternalParties,
+  ONBOARDING_WARNINGS,
+} from './warnings.ts';
 
 /** Brings a validator back when no database can be restored: a new participant, with the keys of the old one. */
 export const recover: LedgerCommand<SpliceNode, DumpCommandPorts> = {
@@ -259,7 +265,8 @@ function buildRecoveryResult(node: SpliceNode, recovery: Recovery) {
   const { taken: reserved, earlier, party, from, facts, checked, wallets, leftBehind, onboarding } = recovery;
   const { correctedFrom, doubt } = checked;
   const { file, valuesFile, partiesToMigrate } = onboarding;
-  const notices = [buildDeduplicationNotice(node.name), ...wallets.notices];
+  const ofApps = listComponentsWithOwnRecords(node).map((component) => buildOwnRecordsNotice(node.name, component));
+  const notices = [buildDeduplicationNotice(node.name), ...ofApps, ...wallets.notices];
   const cautions = [
     ...listKeyCautions(checked),
     ...notices.map(({ message }) => message),

@@ -23,3 +23,10 @@ export const buildDeduplicationNotice = (node: string): Notice => ({
   message:
     'A payment can be made twice. All deduplication is lost, so a client that retries a request from before the loss pays again, even with the same tracking id or deduplication id. Stop such clients before the new node starts, and settle their open requests against the history in Scan.',
 });
+
+export const buildOwnRecordsNotice = (node: string, component: string): Notice => ({
+  code: 'APP_MUST_RECONCILE',
+  node,
+  component,
+  message: `Keep the database of ${node}/${component}, and stop its ingestion. The new participant has no history, so its offset does not fit. Reconcile its records with the active contracts, and then let it read from their offset.`,
+});

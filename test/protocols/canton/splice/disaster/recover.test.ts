@@ -95,6 +95,18 @@ describe('splice recover', () => {
     expect(data).toMatchObject({ cautions: warnings.map((warning) => expect.stringMatching(warning)) });
   });
 
+  test('`splice recover` says that no offset fits an application with its own records', async () => {
+    const postgres = { url: { env: 'DB' } };
+    const exchange = { role: 'app', postgres, resumes: { by: 'record-time' } };
+    const node = nodeWith({ ...compose(), components: { participant: { postgres }, exchange } });
+    const { data, text } = await recover.run(node, fixture.ports({}, holding(buildIdentitiesDump('alice'))));
+
+    expect(RecoverJson.parse(data).notices).toContainEqual(
+      expect.objectContaining({ code: 'APP_MUST_RECONCILE', component: 'exchange' }),
+    );
+    expect(text.join('\n')).toContain('Keep the database of validator-1/exchange');
+  });
+
   test('`splice recover` prints the validator’s start command, and says which placeholder to fill in', async () => {
     const { text } = await recover.run(
       nodeWith(compose()),
