@@ -5,8 +5,8 @@ import { mapConcurrent } from '#io/async/map-concurrent.ts';
 import { listAppNotices } from './app-losses.ts';
 import { buildReadingSteps, listReadingNotices, noteAppOffsets } from './app-reading.ts';
 import { listParticipantApps, restoresParticipant } from './apps.ts';
+import { checkCantonVersion } from './canton-version.ts';
 import { findEarlierSuspension } from './earlier-suspension.ts';
-import { checkPostgresVersion } from './postgres-version.ts';
 import {
   buildResumeSteps,
   buildSuspendSteps,
@@ -69,12 +69,12 @@ export async function buildParticipantNeeds(
     });
   }
 
-  const postgres = await checkPostgresVersion(source, node);
+  const canton = await checkCantonVersion(source, node);
   const rejoining = await checkRejoining(source, node, plan);
   return {
-    facts: postgres.facts,
+    facts: canton.facts,
     notices: [...rejoining.notices, ...notices],
-    version: [...rejoining.version, ...postgres.version],
+    version: [...rejoining.version, ...canton.version],
     databases: [],
     noteRestored: async (run) => {
       await noteAppOffsets(run, node);

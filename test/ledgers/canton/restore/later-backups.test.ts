@@ -9,7 +9,7 @@ import { BEFORE_ROTATION, backUp, ROTATED, SEQUENCER } from '#test/support/sets/
 
 let newest: Manifest;
 await replaceExports('vault/sets/newest', { findNewestManifest: async () => newest });
-const { checkPostgresVersion } = await import('#ledgers/canton/restore/postgres-version.ts');
+const { checkCantonVersion } = await import('#ledgers/canton/restore/canton-version.ts');
 const { listRefusals } = await import('#ledgers/canton/restore/refusals.ts');
 
 const config = { nodes: [{ name: 'sync', protocol: 'canton', components: { sequencer: {} } }] };
@@ -24,7 +24,7 @@ function restoreFrom(manifest: Manifest): RecoveredNode {
 
 async function checkVersion(version: Record<string, string>, isDump = false) {
   const backup = await backUp(ROTATED, { isDump, facts: { ...CANTON_3_6, ...version } });
-  const { facts, version: steps } = await checkPostgresVersion(source, restoreFrom(backup));
+  const { facts, version: steps } = await checkCantonVersion(source, restoreFrom(backup));
   return [facts.length, steps.map(({ id }) => id)];
 }
 
@@ -44,6 +44,24 @@ test('a dump, and a snapshot of PostgreSQL 15, need no other version', async () 
 
   expect(await checkVersion({ 'participant.server': '14.19' }, true)).toEqual([0, []]);
   expect(await checkVersion({ 'participant.server': '15.1' })).toEqual([0, []]);
+});
+
+const onSynchronizers = (...versions: string[]) => ({
+  'participant.synchronizers': versions.map((version) => `sync::1220ab::${version}`).join(' '),
+});
+
+test('a backup on protocol version 35 is told, and asked about once the node runs Canton 3.7', async () => {
+  newest = await backUp(ROTATED, { facts: CANTON_3_6 });
+  expect(await checkVersion(onSynchronizers('35-0'), true)).toEqual([1, []]);
+
+  newest = await backUp(ROTATED, { facts: { 'participant.schema.version': '7.2' } });
+  expect(await checkVersion(onSynchronizers('35-0'), true)).toEqual([1, ['protocol-version-bank']]);
+});
+
+test('a backup from after the upgrade to protocol version 36 needs no other version', async () => {
+  newest = await backUp(ROTATED);
+
+  expect(await checkVersion(onSynchronizers('35-0', '36-1'), true)).toEqual([0, []]);
 });
 
 test('a recovery says that the sequencer expects a later key, unless it goes back too', async () => {
