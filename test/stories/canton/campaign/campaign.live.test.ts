@@ -18,6 +18,9 @@ import { createDumps } from './storage/dumps.ts';
 /** The `dist/ledgerhold.js` of another release, which then takes the backups. This checkout restores them. */
 const BACKUP_PROGRAM = process.env['LEDGERHOLD_BACKUP_PROGRAM'];
 
+/** Shortens the series of random rounds. */
+const MAX_ROUNDS = Number(process.env['LEDGERHOLD_CANTON_ROUNDS'] ?? Infinity);
+
 /** Up to ten recoveries, on a busy machine. */
 const TIME_LIMIT_MS = 60 * 60_000;
 
@@ -48,7 +51,7 @@ async function playRounds(count: number, plan: NetworkPlan, roles?: readonly Rol
   await using stage = await createStage(plan);
   const site = await openSite(stage, roles);
 
-  for (let round = 0; round < count; round += 1) {
+  for (let round = 0; round < Math.min(count, MAX_ROUNDS); round += 1) {
     const heights = await stage.playRound(site);
     // A sequencer that survives runs while its rows are read.
     if (site.roles.includes('sequencer')) expectNoGap(heights);

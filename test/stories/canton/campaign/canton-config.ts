@@ -5,7 +5,7 @@ export interface NetworkPlan {
   readonly ordererDatabase: 'own' | 'sequencer';
 }
 
-/** Every network has the same 18 ports of 127.0.0.1, because its databases store the sequencer's address. */
+/** Every network has the same 21 ports of 127.0.0.1, because its databases store the sequencer's address. */
 const FIRST_PORT = 10100;
 
 export interface Login {
@@ -21,6 +21,9 @@ export const NODE_ROLES = ['sequencer', 'mediator', ...PARTICIPANTS] as const;
 export type NodeRole = (typeof NODE_ROLES)[number];
 export type Role = NodeRole | 'cantonbft';
 
+/** A participant without an identity, and its database on the server of `participant`. */
+export const REPLACEMENT = 'replacement';
+
 export const isParticipant = (role: Role): role is Participant => role === 'participant' || role === 'counterparty';
 
 /** 0 before the upgrade, and 1 for the successor. */
@@ -34,24 +37,32 @@ export const getNodeName = (role: Role, serial: Serial): string => (isParticipan
 
 export function getPorts(role: NodeRole, serial: Serial) {
   const place = isParticipant(role) ? PARTICIPANTS.indexOf(role) : 2 + 2 * serial + NODE_ROLES.indexOf(role);
+  return getPortsAt(place);
+}
+
+const REPLACEMENT_PLACE = 6;
+
+function getPortsAt(place: number) {
   const first = FIRST_PORT + 3 * place;
   return { api: first, admin: first + 1, health: first + 2 };
 }
 
 /** Every node of the network, and of its successor, for one process. */
 export function formatLiveConfig(plan: NetworkPlan, getLogin: (role: Role) => Login): string {
+  const formatLogin = (role: Role, database: string) => {
+    const { port, user, password } = getLogin(role);
+    return `portNumber = ${port}, databaseName = ${database}, user = ${user}, password = ${JSON.stringify(password)}`;
+  };
   const formatLive = (role: NodeRole, serial: Serial) =>
-    formatNode(plan, role, serial, (each) => {
-      const { port, user, password } = getLogin(each);
-      const database = getNodeName(each, serial);
-      return `portNumber = ${port}, databaseName = ${database}, user = ${user}, password = ${JSON.stringify(password)}`;
-    });
+    formatNode(plan, role, serial, (each) => formatLogin(each, getNodeName(each, serial)));
+  const replacement = { name: REPLACEMENT, ports: getPortsAt(REPLACEMENT_PLACE) };
 
   return [
-    'canton.features { enable-preview-commands = yes, enable-testing-commands = yes }',
+    'canton.features { enable-preview-commands = yes, enable-testing-commands = yes, enable-repair-commands = yes }',
     ...NODE_ROLES.map((role) => formatLive(role, 0)),
     formatLive('sequencer', 1),
     formatLive('mediator', 1),
+    formatNode(plan, 'participant', 1, (role) => formatLogin(role, REPLACEMENT), replacement),
   ].join('\n');
 }
 
@@ -64,8 +75,13 @@ export function formatRestoreTestConfig(plan: NetworkPlan): string {
   return NODE_ROLES.map((role) => formatNode(plan, role, 0, formatLogin)).join('\n');
 }
 
-function formatNode(plan: NetworkPlan, role: NodeRole, serial: Serial, formatLogin: FormatLogin): string {
-  const ports = getPorts(role, serial);
+function formatNode(
+  plan: NetworkPlan,
+  role: NodeRole,
+  serial: Serial,
+  formatLogin: FormatLogin,
+  { name, ports } = { name: getNodeName(role, serial), ports: getPorts(role, serial) },
+): string {
   const settings = [
     `storage ${formatStorage(formatLogin(role))}`,
     `admin-api { address = "127.0.0.1", port = ${ports.admin} }`,
@@ -81,7 +97,7 @@ function formatNode(plan: NetworkPlan, role: NodeRole, serial: Serial, formatLog
   // A successor takes over the identity of its predecessor.
   if (serial === 1) settings.push('init { identity.type = manual, generate-topology-transactions-and-keys = false }');
 
-  return `canton.${isParticipant(role) ? 'participant' : role}s.${getNodeName(role, serial)} {\n  ${settings.join('\n  ')}\n}`;
+  return `canton.${isParticipant(role) ? 'participant' : role}s.${name} {\n  ${settings.join('\n  ')}\n}`;
 }
 
 export function formatStorage(login: string): string {

@@ -5,7 +5,7 @@ import { type NetworkPlan, NODE_ROLES, type Role } from './canton-config.ts';
 import { createDatabase, type DatabaseServer, dumpDatabase, loadDatabase } from './database-server.ts';
 import { type Network, openNetwork } from './network.ts';
 
-/** The `bin/canton` of Canton 3.5 or 3.6. */
+/** The `bin/canton` of Canton 3.5 or later. */
 export const CANTON = process.env['LEDGERHOLD_CANTON'];
 
 /** A folder that keeps the dumps of a new network, from which later networks start sooner. Empty it for another Canton. */

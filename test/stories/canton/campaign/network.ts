@@ -1,6 +1,7 @@
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { pollUntilDefined } from '#test/support/processes.ts';
+import { createStopwatch, type Stopwatch } from '../../campaign/stopwatch.ts';
 import {
   formatLiveConfig,
   getNodeName,
@@ -29,6 +30,10 @@ export interface Network<Server extends DatabaseServer = DatabaseServer> extends
   readonly plan: NetworkPlan;
   /** The roles that have a database. */
   readonly roles: readonly Role[];
+  /** Measures `start` and `connect`. */
+  readonly starts: Stopwatch;
+  /** Runs a command of `console.canton`. */
+  ask(command: string): Promise<string>;
   /** The name of a role's node, and of its database. */
   getName(role: Role): string;
   getServer(role: Role): Server;
@@ -66,7 +71,7 @@ export interface Network<Server extends DatabaseServer = DatabaseServer> extends
 }
 
 export interface NetworkSetting<Server> {
-  /** The `bin/canton` of Canton 3.5 or 3.6. */
+  /** The `bin/canton` of Canton 3.5 or later. */
   readonly program: string;
   /** An existing folder for the config and the log. */
   readonly folder: string;
@@ -80,6 +85,7 @@ export function openNetwork<Server extends DatabaseServer>(
 ): Network<Server> {
   const hasOwnOrderer = plan.ordererDatabase === 'own';
   const roles: readonly Role[] = hasOwnOrderer ? [...NODE_ROLES, 'cantonbft'] : NODE_ROLES;
+  const starts = createStopwatch();
   let findServer = getServer;
   let canton: CantonConsole | undefined;
   let serial: Serial = 0;
@@ -140,6 +146,8 @@ export function openNetwork<Server extends DatabaseServer>(
   return {
     plan,
     roles,
+    starts,
+    ask,
     getName,
     getServer: (role) => findServer(role),
     replaceServers(replace) {
@@ -147,14 +155,14 @@ export function openNetwork<Server extends DatabaseServer>(
       findServer = (role) => replace(findEarlier(role));
     },
     getHealthUrl: (role) => `http://127.0.0.1:${getPorts(role, serial).health}/health`,
-    start,
+    start: (wanted) => starts.measure(() => start(wanted)),
     bootstrap,
     async stop() {
       for (const role of NODE_ROLES.toReversed()) await run(`stop ${getName(role)}`);
     },
     kill,
     async connect() {
-      for (const name of [participant, counterparty]) await run(`reconnect ${name}`);
+      for (const name of [participant, counterparty]) await starts.measure(() => run(`reconnect ${name}`));
     },
     ping: () => run(`ping ${participant} ${counterparty} ${REQUEST_SECONDS}`),
     async addUsers() {

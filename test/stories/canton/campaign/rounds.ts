@@ -7,7 +7,9 @@ import type { SeededRandom } from '#test/support/seeded-random.ts';
 import { type Activity, backUpAtRandomMoment, runDuring } from '../../campaign/moments.ts';
 import { expectToComeBack } from '../../campaign/report.ts';
 import { type Backup, playRound, type Subject } from '../../campaign/rounds.ts';
+import { timeRecovery } from '../../campaign/stopwatch.ts';
 import { PARTICIPANTS } from './canton-config.ts';
+import { waitForMatchingCommitments } from './commitments.ts';
 import { sendRequests } from './load.ts';
 import type { Network } from './network.ts';
 import { type Heights, readHeights } from './orderer-rows.ts';
@@ -70,14 +72,17 @@ export async function expectBackupToComeBack(
       await network.kill();
       await Promise.all([storage.lose(), interrupted]);
     },
-    recover: (target, note) =>
-      site.recover(target, {
-        note,
-        onRestored(rows) {
-          heights = readHeights(rows);
-          note(formatHeights(heights));
-        },
-      }),
+    async recover(target, note) {
+      const recover = () =>
+        site.recover(target, {
+          note,
+          onRestored(rows) {
+            heights = readHeights(rows);
+            note(formatHeights(heights));
+          },
+        });
+      note(await timeRecovery(network.starts, recover, () => pingAfterSilence(network)));
+    },
     check: () => checkLedger(site, backup),
   };
 
@@ -88,7 +93,6 @@ export async function expectBackupToComeBack(
 }
 
 async function checkLedger({ network, storage, roles }: Site, { getMarker }: MarkedBackup): Promise<void> {
-  await pingAfterSilence(network);
   await network.addParty();
 
   // Both have processed the new party, and all that came before it, once this ping has returned.
@@ -100,6 +104,9 @@ async function checkLedger({ network, storage, roles }: Site, { getMarker }: Mar
   const last = roles.includes('sequencer') ? storage.restores : 'loss';
   const kept = MOMENTS.filter((moment) => contracts.includes(getMarker(moment)));
   expect(kept).toEqual(MOMENTS.slice(0, MOMENTS.indexOf(last) + 1));
+
+  const databases = PARTICIPANTS.map((role) => () => network.getServer(role).connect(network.getName(role)));
+  await waitForMatchingCommitments(databases, () => network.ping());
 }
 
 /** After a gap, the synchronizer drops requests until its orderer has made the missing blocks again. */

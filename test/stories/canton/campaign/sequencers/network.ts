@@ -2,6 +2,7 @@ import { existsSync } from 'node:fs';
 import { mkdir, mkdtemp, rename, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { createStopwatch, type Stopwatch } from '#test/stories/campaign/stopwatch.ts';
 import { createDatabaseHost, type DatabaseHost, type HostedServer } from '#test/support/postgres/database-host.ts';
 import { PARTICIPANTS } from '../canton-config.ts';
 import { type CantonConsole, startConsole } from '../console.ts';
@@ -22,6 +23,8 @@ import {
 export interface Network extends AsyncDisposable {
   readonly host: DatabaseHost;
   getServer(name: NodeName): HostedServer;
+  /** Measures `start`, `stop`, and the participants' connections. */
+  readonly starts: Stopwatch;
   /** Nodes that run are left alone. A participant starts without connecting. */
   start(names: readonly NodeName[]): Promise<void>;
   stop(names: readonly NodeName[]): Promise<void>;
@@ -61,6 +64,7 @@ export async function createNetwork(): Promise<Network> {
 function openProcesses(configFile: string, folder: string): Omit<Network, 'host' | 'getServer'> {
   const processes = new Set<CantonConsole>();
   const places = new Map<NodeName, CantonConsole>();
+  const starts = createStopwatch();
   let main: Promise<CantonConsole> | undefined;
 
   async function spawn(): Promise<CantonConsole> {
@@ -96,8 +100,9 @@ function openProcesses(configFile: string, folder: string): Omit<Network, 'host'
   }
 
   return {
-    start: async (names) => startIn(await getMain(), names),
-    stop,
+    starts,
+    start: (names) => starts.measure(async () => startIn(await getMain(), names)),
+    stop: (names) => starts.measure(() => stop(names)),
     async isolate(names) {
       if (names.length === NODES.length) return async () => kill(await getMain());
 

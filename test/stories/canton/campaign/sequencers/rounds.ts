@@ -4,9 +4,11 @@ import { expect } from '@jest/globals';
 import { type Activity, backUpAtRandomMoment, runDuring } from '#test/stories/campaign/moments.ts';
 import { expectToComeBack } from '#test/stories/campaign/report.ts';
 import { playRound, type Subject } from '#test/stories/campaign/rounds.ts';
+import { timeRecovery } from '#test/stories/campaign/stopwatch.ts';
 import { pollUntilDefined } from '#test/support/processes.ts';
 import type { SeededRandom } from '#test/support/seeded-random.ts';
 import { PARTICIPANTS } from '../canton-config.ts';
+import { waitForMatchingCommitments } from '../commitments.ts';
 import { getOrdererDatabase, isSequencer, type NodeName, SEQUENCERS, type Sequencer } from './config.ts';
 import { type Network, restartCrashedSequencers } from './network.ts';
 import type { Site } from './site.ts';
@@ -65,14 +67,12 @@ export async function playLoss(network: Network, site: Site, random: SeededRando
       if (lost.length > SEQUENCERS.length) await interrupted;
     },
     async recover(_, note) {
-      const startedAt = performance.now();
-      const getSeconds = () => Math.round((performance.now() - startedAt) / 1000);
-      const recover = () => site.recover(lost, note);
-
-      restored = await (lost.length === 1 ? runDuring(load, recover) : recover());
-      note(`restored ${restored.join(', ')} in ${getSeconds()} s`);
-      await createMarker(network, `after-${round}`);
-      note(`first new transaction after ${getSeconds()} s`);
+      const recover = async () => {
+        restored = await site.recover(lost, note);
+        note(`restored ${restored.join(', ')}`);
+      };
+      const recoverUnderLoad = lost.length === 1 ? () => runDuring(load, recover) : recover;
+      note(await timeRecovery(network.starts, recoverUnderLoad, () => createMarker(network, `after-${round}`)));
     },
     async check() {
       if (doMembersRun) expect(restored.filter((node) => !isSequencer(node) && node !== 'site')).toEqual([]);
@@ -84,9 +84,11 @@ export async function playLoss(network: Network, site: Site, random: SeededRando
   expectToComeBack(title, await playRound(subject, backup));
 }
 
-async function checkLedger({ ask, insist }: Network, round: string, keepsEverything: boolean): Promise<void> {
+async function checkLedger(network: Network, round: string, keepsEverything: boolean): Promise<void> {
+  const { ask, insist } = network;
+  const ping = () => insist(() => 'ping participant counterparty 60');
   await insist(() => `party participant party-${randomUUID()} 60`);
-  await insist(() => 'ping participant counterparty 60');
+  await ping();
 
   const listOfBoth = (what: string) =>
     Promise.all(PARTICIPANTS.map(async (name) => (await ask(`${what} ${name}`)).split(' ').toSorted()));
@@ -96,6 +98,9 @@ async function checkLedger({ ask, insist }: Network, round: string, keepsEveryth
 
   const kept = ['backup', 'loss'].filter((moment) => contracts.includes(`before-${moment}-${round}`));
   expect(kept).toEqual(keepsEverything ? ['backup', 'loss'] : ['backup']);
+
+  const databases = PARTICIPANTS.map((name) => () => network.getServer(name).connect(name));
+  await waitForMatchingCommitments(databases, ping);
 }
 
 /** All four have every block that any of them has now, with the same time. */

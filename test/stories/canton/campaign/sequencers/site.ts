@@ -207,6 +207,7 @@ async function doManualStep(network: Network, layout: Layout, step: ManualStep, 
     for (const server of new Set(ofNode.map(network.getServer))) await server.start();
   } else if (id.startsWith('start-')) {
     await start(concerned);
-    for (const name of concerned) if (getRole(name) === 'participant') await network.insist(() => `reconnect ${name}`);
+    for (const name of concerned.filter((each) => getRole(each) === 'participant'))
+      await network.starts.measure(() => network.insist(() => `reconnect ${name}`));
   } else throw new Error(`an unexpected step: ${id}: ${detail}`);
 }
