@@ -18,7 +18,13 @@ const OUTSTANDING = 5;
 
 /** From protocol version 36 on, each state has its own table, and a participant's id is an interned string. */
 const PERIODS = 'par_acs_commitment_period';
-const PERIOD_TABLES = [`${PERIODS}_mismatch`, `${PERIODS}_outstanding`, 'lapi_string_interning', `${PERIODS}_pruning`];
+const PERIOD_TABLES = [
+  `${PERIODS}_mismatch`,
+  `${PERIODS}_outstanding`,
+  'lapi_string_interning',
+  `${PERIODS}_pruning`,
+  NODE_TABLE,
+];
 
 /** For each schema with the table: its name, those of the `related` tables in that schema, and then `more`. */
 const buildTablesSql = (table: string, related: readonly string[], more = 'NULL'): string => `SELECT c.oid::regclass,
@@ -45,10 +51,12 @@ interface Source {
 const OF_SYNCHRONIZER = 'synchronizer_idx = latest.synchronizer_idx';
 const buildPrunedSql = (table: string): string =>
   `SELECT int8range(NULL, ts, '(]') FROM ${table} WHERE ${OF_SYNCHRONIZER}`;
+const buildOwnIdSql = (node: string | null | undefined): string =>
+  node ? `(SELECT identifier || '::' || namespace FROM ${node})` : 'NULL';
 
 function toSingleTableSource([table, computed, pruning, node]: SqlRow): Source {
   const skipped = `SELECT int8range(from_exclusive, to_inclusive, '(]') FROM ${computed} WHERE ${OF_SYNCHRONIZER}
-    AND counter_participant = (SELECT identifier || '::' || namespace FROM ${node})`;
+    AND counter_participant = ${buildOwnIdSql(node)}`;
   return {
     totals: `SELECT synchronizer_idx, counter_participant,
         max(to_inclusive) FILTER (WHERE matching_state = ${MATCHED}) AS matched,
@@ -60,7 +68,7 @@ function toSingleTableSource([table, computed, pruning, node]: SqlRow): Source {
 }
 
 /** The table of mismatches may also hold unexpected commitments, but Canton 3.6 ignores those. */
-function toPeriodTablesSource([matched, mismatched, outstanding, strings, pruning]: SqlRow): Source {
+function toPeriodTablesSource([matched, mismatched, outstanding, strings, pruning, node]: SqlRow): Source {
   // Group by the interned ids first: looking up and comparing a name for each period takes several times as long.
   const groups = `SELECT synchronizer_idx, participant_id, max(to_inclusive) AS matched FROM ${matched} GROUP BY 1, 2
     UNION ALL SELECT synchronizer_idx, participant_id, NULL FROM ${mismatched} GROUP BY 1, 2
@@ -69,7 +77,9 @@ function toPeriodTablesSource([matched, mismatched, outstanding, strings, prunin
   const joinNames = `JOIN ${strings} ON internal_id = participant_id`;
 
   return {
-    totals: `SELECT ${key}, matched, NULL::int AS other FROM (${groups}) grouped ${joinNames}`,
+    // Canton 3.8 also compares a participant's commitments with its own, which proves nothing.
+    totals: `SELECT ${key}, matched, NULL::int AS other FROM (${groups}) grouped ${joinNames}
+      WHERE external_string IS DISTINCT FROM 'n|' || ${buildOwnIdSql(node)}`,
     mismatches: `SELECT ${key}, to_inclusive FROM ${mismatched} ${joinNames}`,
     uncompared: pruning ? [buildPrunedSql(pruning)] : [],
   };

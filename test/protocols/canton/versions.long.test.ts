@@ -104,6 +104,16 @@ describeWithPostgres('the databases of each version of Canton', () => {
     expect(describeForgottenKeyChanges('node', await node.readInventory()) !== undefined).toBe(isForgotten);
   });
 
+  test('a participant that agrees with itself, as on Canton 3.8, is no counterparty', async () => {
+    const node = await createNode(
+      '3.7',
+      `INSERT INTO lapi_string_interning VALUES (1, 'n|node::${NAMESPACE}'), (2, 'n|other::${NAMESPACE}');
+      INSERT INTO par_acs_commitment_period_match VALUES (1, 1, 1000, 2000), (1, 2, 1000, 2000)`,
+    );
+
+    expect((await node.readCommitments()).counterparties.map(({ id }) => id)).toEqual([`other::${NAMESPACE}`]);
+  });
+
   test.each(['3.6', '3.7'] as const)(
     '%s continues the commitments from before protocol version 36',
     async (version) => {

@@ -2,7 +2,7 @@ import * as z from 'zod';
 import { CounterpartyCounts, countCounterparties } from '#core/sets/commitments.ts';
 import type { Context } from '#features/shared/context.ts';
 import { DatabaseUnseen } from '#features/shared/logins/database-access.ts';
-import { openLiveDatabase, requirePosition } from '../export/live-history.ts';
+import { openLiveDatabase } from '../export/live-history.ts';
 import { requireOwnParticipant, type SourceRequest } from '../export/source.ts';
 
 export const CantonCommitmentsJson = CounterpartyCounts.extend({
@@ -24,13 +24,11 @@ export async function checkCommitments(ctx: Context, request: CommitmentsRequest
   const { since, except = [] } = request;
   const { node, component } = requireOwnParticipant(ctx, request);
   const database = await openLiveDatabase(ctx, node, component, 'participant');
-  const { identity } = await requirePosition(database);
   const { counterparties: all, unread } = await database.reader.readCommitments();
   if (unread !== undefined)
     throw new DatabaseUnseen(unread, 'Search the participant’s log for ACS_COMMITMENT_MISMATCH instead.');
 
-  // Canton 3.8 also compares a participant's commitments with its own, which proves nothing.
-  const ignored = new Set([identity ?? '', ...except].map((id) => id.replace(/^PAR::/, '')));
+  const ignored = new Set(except.map((id) => id.replace(/^PAR::/, '')));
   const counterparties = all.filter(({ id }) => !ignored.has(id));
   const byId = [...Map.groupBy(counterparties, ({ id }) => id)];
   const list = (answer: 'disagree' | 'unanswered'): string[] =>
