@@ -153,7 +153,7 @@ export async function deployFleet(config: Config, { clock, rds, journal, onStep 
     ...ports,
     copies: createSnapshotRestorer(deps.rds),
     janitor: createDrillJanitor(deps.rds, network, clock),
-    reader: { read: async () => ({ participant: facts.participant, wallet: {} }) },
+    reader: { read: async () => ({ participant: facts.participant, wallet: {} }), warm: async () => true },
     place: { subnetGroup: 'isolated', securityGroup: 'sg-isolated' },
     executions: { listRunning: async () => [], describe: async () => undefined },
     everyDays: config.aws?.drills?.every ?? 0,
