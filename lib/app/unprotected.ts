@@ -12,7 +12,7 @@ import type { Remark } from './remarks.ts';
 
 /** One refusal for all that the file leaves open. `document`: as it was written, because `false` is parsed as absent. */
 export function listUndecidedRemarks(config: Config, document: Settings): Remark[] {
-  const written = document['nodes'] as readonly Settings[];
+  const written = (document['nodes'] ?? []) as readonly Settings[];
   const declined = written.filter(({ probe }) => probe === false).map(({ name }) => name);
   const enabled = config.nodes.filter(isSetNode).filter((node) => node.enabled);
   const unprobed = enabled.filter((node) => lacksProbe(node) && !declined.includes(node.name)).map(({ name }) => name);
