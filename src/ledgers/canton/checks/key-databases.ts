@@ -19,6 +19,9 @@ const CANTON_KEYS = 'common_crypto_private_keys';
 /** Each costs a login at every check. On a larger server, `doctor` still names all of them. */
 const MAX_INSPECTED = 16;
 
+/** Whether a namespace is that of a configured node. */
+type IsOwn = (namespace: string) => boolean;
+
 /** Notifies of a database with private keys beside the node's databases, until the config takes or ignores it. */
 export async function checkKeyDatabases(ctx: CheckContext, prepared: PreparedNode): Promise<CheckFinding[]> {
   const { node } = prepared;
@@ -26,7 +29,10 @@ export async function checkKeyDatabases(ctx: CheckContext, prepared: PreparedNod
   if (node.fargate !== undefined) return [];
 
   const live = await ctx.readLivePositions();
-  const identities = [...live.values()].flatMap(({ reading }) => getReadingIfKnown(reading)?.identity ?? []);
+  const known = [...live.values()].flatMap(({ reading }) => getReadingIfKnown(reading)?.identity ?? []);
+  // A node whose database does not answer may own any of Canton's keys.
+  const isAnyUnread = (await ctx.readPositionErrors()).size > 0;
+  const isOwn: IsOwn = (namespace) => isAnyUnread || known.some((identity) => identity.endsWith(`::${namespace}`));
   // These backups have the whole server.
   const physical = [...getDatabaseVolumes(node).keys(), ...getDatabaseRepositories(node).keys()];
 
@@ -36,7 +42,7 @@ export async function checkKeyDatabases(ctx: CheckContext, prepared: PreparedNod
     if (physical.includes(server.component) || !live.has(`${node.name}/${server.component}`)) continue;
 
     const fact = `the other databases on the server of ${node.name}/${server.component}`;
-    findings.push(...(await checkUnlessUnread(fact, () => checkServer(ctx, prepared, server, identities))));
+    findings.push(...(await checkUnlessUnread(fact, () => checkServer(ctx, prepared, server, isOwn))));
   }
   return findings;
 }
@@ -45,7 +51,7 @@ async function checkServer(
   ctx: CheckContext,
   prepared: PreparedNode,
   server: NodeServer,
-  identities: readonly string[],
+  isOwn: IsOwn,
 ): Promise<CheckFinding[]> {
   const others = await repeatIfDropped(() => listOtherDatabases(ctx, prepared, server));
 
@@ -53,7 +59,7 @@ async function checkServer(
   for (const name of others.filter((each) => !found.includes(each)).slice(0, MAX_INSPECTED)) {
     const source = { ...server.source, url: setUrlDatabase(server.source.url, name) };
     // oxlint-disable-next-line ledgerhold/no-dropped-failure -- a database that is closed to this user is judged by its name
-    const read = await tryRead(() => repeatIfDropped(() => holdsOtherKeys(ctx, source, identities)));
+    const read = await tryRead(() => repeatIfDropped(() => holdsOtherKeys(ctx, source, isOwn)));
     if (read.failure === undefined && read.value) found.push(name);
   }
   return found.map((name) => toKeyDatabaseFinding(prepared.node.name, server.component, name));
@@ -65,11 +71,7 @@ const LIST_KEY_TABLES = `SELECT DISTINCT c.relname FROM pg_attribute JOIN pg_cla
     OR attname ~* '^(encrypted_?)?(priv(ate)?_?key|mnemonic|seed_?phrase)s?$')`;
 
 /** An earlier database of a configured node, as from before a migration, has that node's keys. */
-async function holdsOtherKeys(
-  { childEnv }: CheckContext,
-  source: PostgresSource,
-  identities: readonly string[],
-): Promise<boolean> {
+async function holdsOtherKeys({ childEnv }: CheckContext, source: PostgresSource, isOwn: IsOwn): Promise<boolean> {
   await using session = await openSession(parseConnection(source), { environment: childEnv });
   const tables = (await session.queryRows(LIST_KEY_TABLES)).map(([name]) => name);
   if (!tables.includes(CANTON_KEYS)) return tables.length > 0;
@@ -77,5 +79,5 @@ async function holdsOtherKeys(
   await beginReadOnlySnapshotTransaction(session);
   const facts = await createLiveFactsQuerier(session)([{ table: NODE_TABLE, columns: ['namespace'] }]);
   const namespaces = (facts[NODE_TABLE] ?? []).flatMap((answer) => (answer.status === 'rows' ? answer.rows : []));
-  return namespaces.some(({ namespace }) => !identities.some((identity) => identity.endsWith(`::${namespace}`)));
+  return namespaces.some(({ namespace }) => !isOwn(String(namespace)));
 }

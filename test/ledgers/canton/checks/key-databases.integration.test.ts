@@ -40,7 +40,12 @@ describeWithPostgres('a database with keys beside a node’s', () => {
   });
   afterAll(() => server.stop());
 
-  function check({ taken = [] as string[], ignoreDatabases = [] as string[], own = 'participant' } = {}) {
+  function check({
+    taken = [] as string[],
+    ignoreDatabases = [] as string[],
+    own = 'participant',
+    isUnread = false,
+  } = {}) {
     const names = [own, ...taken];
     const prepared = {
       node: { name: 'bank', components: {}, ignoreDatabases },
@@ -51,7 +56,9 @@ describeWithPostgres('a database with keys beside a node’s', () => {
       databases: new Map(names.map((name) => [name, { url: server.url(name) }])),
     };
     const live = new Map([[`bank/${own}`, { reading: { status: 'known', identity: 'PAR::bank::1220aa' } }]]);
-    const ctx = { config: { nodes: [] }, childEnv: {}, readLivePositions: async () => live };
+    const errors = new Map(isUnread ? [['other/participant', new Error('no answer')]] : []);
+    const reads = { readLivePositions: async () => live, readPositionErrors: async () => errors };
+    const ctx = { config: { nodes: [] }, childEnv: {}, ...reads };
     return checkKeyDatabases(ctx as unknown as CheckContext, prepared as unknown as PreparedNode);
   }
 
@@ -61,6 +68,10 @@ describeWithPostgres('a database with keys beside a node’s', () => {
     expect(findings.map(({ alarm = 'CHECK_FAILED' }) => ALARMS[alarm].level)).toEqual(['notify', 'notify', 'notify']);
 
     expect(await check({ taken: [STORE], ignoreDatabases: ['custody', 'second_participant'] })).toEqual([]);
+  });
+
+  test('is not taken for another node’s while a configured node does not answer', async () => {
+    expect(listNames(await check({ isUnread: true })).toSorted()).toEqual(['custody', STORE]);
   });
 
   test('is shown as not checked if the server does not list its databases', async () => {
