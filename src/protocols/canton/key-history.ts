@@ -91,7 +91,10 @@ const HISTORY_NOTE = 'keyHistory';
 const MAX_NOTE_CHARS = 16_000;
 const MAX_HISTORY_BYTES = 2 ** 20;
 
-/** Notes a participant's key changes, which its network has published, so that any kind of backup can supply them. */
+/**
+ * Notes a participant's key changes, which its network has published, so that any kind of backup can supply them. Of a
+ * mediator, it notes only how many there were.
+ */
 export async function queryKeyHistoryNotes(query: QueryFacts): Promise<Record<string, string>> {
   const facts = await query([{ table: NODE_TABLE, columns: ['identifier', 'namespace'] }]);
   const [identifier, namespace] =
@@ -114,8 +117,12 @@ export async function queryKeyHistoryNotes(query: QueryFacts): Promise<Record<st
   };
   const found = await query([{ table: TOPOLOGY, columns: KEY_HISTORY_COLUMNS.split(' '), where }]);
   const rows = readUnlessPositionUnclear(() => requireTableRows(found, TOPOLOGY))?.filter(isAccepted);
-  const history = rows && selectKeyHistory(rows, stores, `PAR::${identifier}::${namespace}`);
-  if (history === undefined) return {};
+  const selectOf = (prefix: string) => rows && selectKeyHistory(rows, stores, `${prefix}::${identifier}::${namespace}`);
+  const history = selectOf('PAR');
+  if (history === undefined) {
+    const serial = selectOf('MED')?.serial ?? 1;
+    return serial === 1 ? {} : { [SERIAL_NOTE]: String(serial) };
+  }
 
   const serialNote = { [SERIAL_NOTE]: String(history.serial) };
   if (history.serial === 1) return serialNote;

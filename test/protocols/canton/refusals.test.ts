@@ -10,6 +10,8 @@ import {
   editRows,
   NEW_KEYS,
   omitKeys,
+  omitSerials,
+  REVOKED_KEYS,
   ROTATED,
   ROTATED_ID,
   SEQUENCER,
@@ -61,6 +63,25 @@ test('a backup that is later than the sequencer’s may lack the keys that it ha
   const later = await backUp(omitKeys(ROTATED, NEW_KEYS), { facts: { 'participant.presentKeySerial': '9' } });
 
   expect(findRefusal(later, [await backUpSequencer()])).toBeUndefined();
+});
+
+test('a mediator lacks a key only if its backup is from before that key', async () => {
+  const [from = '', to = ''] = ['PAR::', 'MED::'].map((prefix) => Buffer.from(prefix).toString('hex'));
+  const toMediator = (tables: typeof ROTATED) =>
+    editRows(tables, TOPOLOGY, (row) => ({ ...row, instance: row['instance']?.replaceAll(from, to) ?? null }));
+  const facts = { 'mediator.identity': ROTATED_ID.replace('PAR::', 'MED::') };
+  const backUpMediator = (tables: typeof ROTATED) => backUp(toMediator(tables), { role: 'mediator', facts });
+
+  const late = await backUpSequencer(toMediator(SEQUENCER));
+  expect(findRefusal(await backUpMediator(BEFORE_ROTATION), [late])?.text).toContain('lacks the key');
+
+  // The sequencer's backup is from the middle of the rotation, and the mediator has since deleted its old keys.
+  const reopened = editRows(omitSerials(SEQUENCER, 3, 4, 5), TOPOLOGY, (row) =>
+    row['serial_counter'] === '2' ? { ...row, valid_until: null } : row,
+  );
+  const early = await backUpSequencer(toMediator(reopened));
+  expect(early.facts['sequencer.memberKeys']).toMatch(/^MED::.*,2,/);
+  expect(findRefusal(await backUpMediator(omitKeys(ROTATED, REVOKED_KEYS)), [early])).toBeUndefined();
 });
 
 test('`status` does not count a refused backup as restorable', async () => {

@@ -63,7 +63,7 @@ export async function* listDumpedRows(tables: Tables): AsyncGenerator<DumpedRow>
 }
 
 interface BackupOptions {
-  readonly role?: 'participant' | 'sequencer';
+  readonly role?: 'participant' | 'mediator' | 'sequencer';
   readonly isDump?: boolean;
   /** Replace the notes. An undefined one is left out. */
   readonly facts?: Readonly<Record<string, string | undefined>>;
@@ -75,9 +75,7 @@ export async function backUp(tables: Tables, options: BackupOptions = {}): Promi
   const notes = {
     ...(await queryInventoryNotes(queryRows(() => tables))),
     'schema.version': '8.0',
-    ...(role === 'participant'
-      ? { identity: ROTATED_ID, synchronizers: SYNCHRONIZER }
-      : { historyScope: SYNCHRONIZER }),
+    ...(role === 'sequencer' ? { historyScope: SYNCHRONIZER } : { identity: ROTATED_ID, synchronizers: SYNCHRONIZER }),
   };
   const facts = {
     ...Object.fromEntries(Object.entries(notes).map(([name, value]) => [`${role}.${name}`, value])),
