@@ -90,8 +90,11 @@ export interface Protocol extends ProtocolOrdering {
   readonly sameIdentity: readonly (readonly [string, string])[];
   /** Why the identities in `exporting` would not bring back the keys that the node had at its `newest` backup. */
   readonly findOutdatedIdentities?: (newest: Manifest, exporting: Manifest) => Problem | undefined;
-  /** Why the network would refuse a node that is restored from `backup`, as the newest backups of its sources show. */
-  readonly findRefusal?: (backup: Manifest, sources: readonly Manifest[]) => Problem | undefined;
+  /** Why the network would refuse a node that is restored from `backup`, as the newest backups with that role show. */
+  readonly refusals?: {
+    readonly role: string;
+    find(backup: Manifest, sources: readonly Manifest[]): Problem | undefined;
+  };
   /** By name of a numeric fact, such as a key count: whether its change since the last set means that data was lost. */
   readonly losses?: Readonly<Record<string, (now: number, before: number) => boolean>>;
   /** The parts of a node that no backup holds, by their names in the config's `acceptLoss`. */

@@ -88,6 +88,7 @@ export async function listConfiguredCheckedNodes(
       ignoredDatabases: node.fargate && (getSetLedger(node.protocol).listIgnoredDatabases?.(node) ?? []),
       isRetired: !node.enabled && node.chain === undefined,
       databases: Object.keys(node.components),
+      roles: Object.entries(node.components).map(([component, { role = component }]) => role),
       ...common,
       ageLimit: getRestoreAgeLimit(node),
       ...(secrets && { secrets }),

@@ -100,7 +100,7 @@ export const canton: Protocol = {
   },
   contents: VOLUME_CONTENTS,
   sameIdentity: [],
-  findRefusal,
+  refusals: { role: 'sequencer', find: findRefusal },
   restore: {
     maxAgeDays: 30,
     maxAgeReason:

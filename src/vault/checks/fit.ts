@@ -13,7 +13,7 @@ import type { Invariant } from '#core/sets/positions.ts';
 import { getReadingIfKnown } from '#core/sets/positions.ts';
 import { mapConcurrent } from '#io/async/map-concurrent.ts';
 import { readRestoreLog } from '../sets/backup-guard.ts';
-import type { LivePosition, Rejection, VaultCheckPorts } from './ports.ts';
+import type { CheckedNode, LivePosition, Rejection, VaultCheckPorts } from './ports.ts';
 import type { Candidates, JudgedSet } from './sets.ts';
 
 /** The newest usable set of another node that the node reads from. */
@@ -28,6 +28,26 @@ export const listReaderInvariants = ({ protocol, components }: Manifest, ports: 
   ports
     .lookupProtocol(protocol)
     .laws.filter(({ withinNode, lower }) => withinNode !== true && components.some(({ role }) => role === lower.role));
+
+interface Sources {
+  readonly roles: readonly string[];
+  readonly mayBeSource: (node: CheckedNode) => boolean;
+}
+
+/**
+ * The nodes that a set is compared with. The sources of a member such as a validator usually belong to others, so for
+ * it, only the nodes that are known to have such a role are read.
+ */
+export function describeSources(manifest: Manifest, ports: VaultCheckPorts): Sources {
+  const roles = listReaderInvariants(manifest, ports).map(({ upper }) => upper.role);
+  if (roles.length > 0) return { roles, mayBeSource: () => true };
+
+  const role = ports.lookupProtocol(manifest.protocol).refusals?.role;
+  const isMember = role !== undefined && manifest.components.every((each) => each.role !== role);
+  return isMember
+    ? { roles: [role], mayBeSource: (node) => node.roles?.includes(role) === true }
+    : { roles: [], mayBeSource: () => false };
+}
 
 /** Conflicts that no choice of the source's backup can resolve, while the source runs. */
 const LASTING_CONFLICTS: readonly StateConflict['kind'][] = ['pruned', 'ahead', 'undone'];
@@ -60,7 +80,7 @@ export async function createSourceComparison(
   const sourceBackups = sources.flatMap(({ newest }) => newest.status.manifest ?? []);
   return (candidate) => {
     const { manifest } = candidate.status;
-    const refusal = manifest && ports.lookupProtocol(manifest.protocol).findRefusal?.(manifest, sourceBackups);
+    const refusal = manifest && ports.lookupProtocol(manifest.protocol).refusals?.find(manifest, sourceBackups);
     if (refusal) return { cause: 'conflict', text: `${candidate.id}: ${refusal.text}`, remedy: refusal.remedy };
 
     const own = toParts(node, [candidate], ownLog);

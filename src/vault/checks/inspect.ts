@@ -3,7 +3,7 @@ import type { CheckFinding, CheckInfo } from '#core/checks/results.ts';
 import { readOrElse } from '#core/errors.ts';
 import type { RestoreEntry } from '#core/restore/restore-log.ts';
 import { findArchivedNode } from '#core/sets/archive.ts';
-import type { Invariant } from '#core/sets/positions.ts';
+import type { Manifest } from '#core/sets/manifest.ts';
 import type { ObservedCapture } from '#core/sets/probed.ts';
 import { isProvisional, type Rollback } from '#core/sets/rollback.ts';
 import { getAgeSeconds } from '#core/time/age.ts';
@@ -31,7 +31,7 @@ import type { SetStatus } from '../sets/status.ts';
 import { readChainBackups } from './chain.ts';
 import { addConfirmations, addDrill, addFailedTest, addOwnFailedTest } from './confirmations.ts';
 import { countAnswersAfterRecovery } from './counterparties.ts';
-import { createSourceComparison, listReaderInvariants, type SourceSet } from './fit.ts';
+import { createSourceComparison, describeSources, listReaderInvariants, type SourceSet } from './fit.ts';
 import { addMissingGenerations, checkLiveGenerations, readRelatedCaptures } from './generations.ts';
 import { addFailedRebuild, addLedgerCopies, type JudgedCopy, judgeLedgerCopies } from './ledger-copies.ts';
 import type {
@@ -137,11 +137,12 @@ export function createInspector(nodes: readonly CheckedNode[], given: VaultCheck
     const recorded = await readRecordedSchedule({ ...given, trust: await readTrust() }, name, now);
     return recorded && applyChainSettings(vault, { ...recorded.schedule, isOnAws: false });
   });
-  const readSources = async (reader: CheckedNode, invariants: readonly Invariant[], doubts: string[]) => {
-    const others = nodes.filter((node) => node !== reader && node.kind === 'sets');
+  const readSources = async (reader: CheckedNode, manifest: Manifest, doubts: string[]) => {
+    const { roles, mayBeSource } = describeSources(manifest, ports);
+    const others = nodes.filter((node) => node !== reader && node.kind === 'sets' && mayBeSource(node));
     const found = await mapNodes(others, (node) =>
       readOrElse(
-        () => findSourceSet(node.name, getSets(node), invariants),
+        () => findSourceSet(node.name, getSets(node), roles),
         (failure) =>
           void doubts.push(`it was not compared with ${node.name}, which could not be read: ${failure.message}`),
       ),
@@ -166,7 +167,7 @@ export function createInspector(nodes: readonly CheckedNode[], given: VaultCheck
       : chooseSets(
           node.name,
           getSets(node),
-          (invariants) => readSources(node, invariants, doubts),
+          (manifest) => readSources(node, manifest, doubts),
           (set) => readRelated(node, set),
           ports,
         ));
@@ -293,11 +294,11 @@ async function applyChainSettings(vault: Vault, schedule: ConfiguredSchedule): P
 async function findSourceSet(
   node: string,
   sets: Candidates,
-  invariants: readonly Invariant[],
+  wanted: readonly string[],
 ): Promise<SourceSet | undefined> {
   for await (const newest of sets) {
     const roles = newest.status.manifest?.components.map(({ role }) => role);
-    if (roles !== undefined && !invariants.some(({ upper }) => roles.includes(upper.role))) return undefined;
+    if (roles !== undefined && !wanted.some((role) => roles.includes(role))) return undefined;
     if (newest.rejection === undefined) return { node, newest, sets };
   }
   return undefined;
@@ -307,7 +308,7 @@ async function findSourceSet(
 async function chooseSets(
   node: string,
   sets: Candidates,
-  readSources: (invariants: readonly Invariant[]) => Promise<SourceSet[]>,
+  readSources: (manifest: Manifest) => Promise<SourceSet[]>,
   readRelated: (set: SetStatus) => Promise<ObservedCapture[]>,
   ports: VaultCheckPorts,
 ): Promise<NodeBackups> {
@@ -320,7 +321,7 @@ async function chooseSets(
     found = { newest: { id, sealedAt: status.sealedAt, findings: status.findings, set: status }, ...found };
     if (sources === undefined && candidate.rejection === undefined && status.manifest !== undefined) {
       const invariants = listReaderInvariants(status.manifest, ports);
-      sources = invariants.length === 0 ? [] : await readSources(invariants);
+      sources = await readSources(status.manifest);
       if (sources.length > 0) compare = await createSourceComparison(node, sources, invariants, ports);
     }
     const rejection = candidate.rejection ?? compare?.(candidate);

@@ -31,6 +31,8 @@ export interface CheckedNode {
   readonly readSources?: () => Promise<ReadonlyMap<string, string>>;
   /** The databases that the config names now. A backup without one of them does not restore the node. */
   readonly databases?: readonly string[];
+  /** The roles of those databases. */
+  readonly roles?: readonly string[];
   /** For the parts of the node that no backup holds. `readCopies` leaves out what the node does not say now. */
   readonly outside?: {
     readonly protocol: string;

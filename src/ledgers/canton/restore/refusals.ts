@@ -79,7 +79,7 @@ export async function listRefusals(
   node: RecoveredNode,
   plan: DatabaseOrFailoverPlan,
 ): Promise<string[]> {
-  if ('moves' in plan || node.protocol.findRefusal === undefined) return [];
+  if ('moves' in plan) return [];
   if (plan.parts.some(({ role, choice }) => role === SEQUENCER && choice.kind !== 'stay')) return [];
 
   const config = ctx.findConfig();

@@ -14,6 +14,7 @@ import {
 } from '../canton.ts';
 import { findHealthProblem } from '../health.ts';
 import { createPositionReader } from '../read.ts';
+import { findRefusal } from '../refusals.ts';
 import { RECORD_TIME_QUERY } from '../relations.ts';
 import { appReader, ledgerReader } from '../roles.ts';
 import { deduplicationWaits } from '../waits.ts';
@@ -30,8 +31,8 @@ const AFTER_UPGRADE =
   'If there was a logical synchronizer upgrade since the backup, the old synchronizer must still be running. Otherwise onboard again from the identities, with `ledgerhold splice recover`.';
 
 /**
- * A validator of the Canton Network: Canton's participant with its apps. Others run its synchronizer, so nothing is
- * compared with a sequencer. Supports Splice 0.4 and later. In older versions, `ledger_end` is hexadecimal text, and
+ * A validator of the Canton Network: Canton's participant with its apps. Others run its synchronizer, so no position
+ * is compared with a sequencer. Supports Splice 0.4 and later. In older versions, `ledger_end` is hexadecimal text, and
  * reads as unknown.
  */
 export const splice: Protocol = {
@@ -52,6 +53,7 @@ export const splice: Protocol = {
   },
   sameIdentity: [['identities', 'participant']],
   findOutdatedIdentities: findOutdatedExport,
+  refusals: { role: 'sequencer', find: findRefusal },
   restore: {
     maxAgeDays: 30,
     maxAgeReason:

@@ -1,9 +1,11 @@
 import { describe, expect, test } from '@jest/globals';
 import { type DatabaseUsers, type Ingestion, ProbeRefused } from '#core/aws/probe.ts';
 import type { DatabasePlan } from '#core/restore/database-plan.ts';
+import { listRestoredParts } from '#core/restore/network-plan.ts';
 import { COMPARED_IDENTITY } from '#core/restore/notes/databases.ts';
 import { openNotes } from '#core/restore/notes/notes.ts';
 import { assessOutcome } from '#core/restore/outcome.ts';
+import type { RestorePlan } from '#core/restore/plan.ts';
 import type { Run, StepSource } from '#features/restore/contracts/recovery.ts';
 import type { RecoveredNode } from '#features/restore/deployment/node.ts';
 import { MemoryVault } from '#test/fakes/memory-vault.ts';
@@ -109,17 +111,21 @@ async function restore({ ageHours = 1, facts = PRUNES, protocol = 'splice', ...s
   const clock = { at: Date.parse(SEALED_AT) + ageHours * HOUR_MS, now: () => new Date(clock.at) };
   const warnings: string[] = [];
   const report = ({ message }: { message: string }) => warnings.push(message);
-  const ctx = { clock, report, formatCommand: (argv: string[]) => `ledgerhold ${argv.join(' ')}` };
+  const ctx = {
+    clock,
+    report,
+    findConfig: () => undefined,
+    formatCommand: (argv: string[]) => `ledgerhold ${argv.join(' ')}`,
+  };
   const record = { steps: [], notes: {} };
   const run = { ctx, notes: openNotes(record) } as unknown as Run;
   run.notes.set(COMPARED_IDENTITY, 'bank/participant', `PAR::bank::${NAMESPACE}`);
 
   const build = protocol === 'splice' ? buildSpliceNeeds : buildCantonNeeds;
-  const needs = await build(
-    { ctx, vault: new MemoryVault() } as unknown as StepSource,
-    node,
-    plan as unknown as DatabasePlan,
-  );
+  const needs = await build({ ctx, vault: new MemoryVault() } as unknown as StepSource, node, {
+    ...plan,
+    parts: listRestoredParts(plan as unknown as RestorePlan),
+  } as unknown as DatabasePlan);
   const steps = [...needs.beforeStart, ...needs.readiness];
   await needs.noteRestored(run);
 

@@ -4,6 +4,7 @@ import type { Manifest } from '#core/sets/manifest.ts';
 import type { StepSource } from '#features/restore/contracts/recovery.ts';
 import type { RecoveredNode } from '#features/restore/deployment/node.ts';
 import { canton } from '#protocols/canton/canton.ts';
+import { splice } from '#protocols/canton/splice/splice.ts';
 import { replaceExports } from '#test/support/restore/replace-exports.ts';
 import { BEFORE_ROTATION, backUp, ROTATED, SEQUENCER } from '#test/support/sets/rotated-participant.ts';
 
@@ -16,10 +17,10 @@ const config = { nodes: [{ name: 'sync', protocol: 'canton', components: { seque
 const source = { ctx: { findConfig: () => ({ config }) } } as unknown as StepSource;
 const CANTON_3_6 = { 'participant.schema.version': '6.9' };
 
-function restoreFrom(manifest: Manifest): RecoveredNode {
+function restoreFrom(manifest: Manifest, protocol = canton): RecoveredNode {
   const parts = [{ component: 'participant', role: 'participant' }];
   const sets = [{ manifest, plan: { components: parts } }];
-  return { name: 'bank', protocol: canton, parts, sets } as unknown as RecoveredNode;
+  return { name: 'bank', protocol, parts, sets } as unknown as RecoveredNode;
 }
 
 async function checkVersion(version: Record<string, string>, isDump = false) {
@@ -64,11 +65,15 @@ test('a backup from after the upgrade to protocol version 36 needs no other vers
   expect(await checkVersion(onSynchronizers('35-0', '36-1'), true)).toEqual([0, []]);
 });
 
-test('a recovery says that the sequencer expects a later key, unless it goes back too', async () => {
-  newest = await backUp(SEQUENCER, { role: 'sequencer' });
-  const node = restoreFrom(await backUp(BEFORE_ROTATION));
-  const planWith = (kind: string) => ({ parts: [{ role: 'sequencer', choice: { kind } }] }) as unknown as DatabasePlan;
+test.each([canton, splice])(
+  '$name: a recovery says that the sequencer expects a later key, unless it goes back too',
+  async (protocol) => {
+    newest = await backUp(SEQUENCER, { role: 'sequencer' });
+    const node = restoreFrom(await backUp(BEFORE_ROTATION), protocol);
+    const planWith = (kind: string) =>
+      ({ parts: [{ role: 'sequencer', choice: { kind } }] }) as unknown as DatabasePlan;
 
-  expect(await listRefusals(source, node, planWith('stay'))).toEqual([expect.stringContaining('lacks the key')]);
-  expect(await listRefusals(source, node, planWith('set'))).toEqual([]);
-});
+    expect(await listRefusals(source, node, planWith('stay'))).toEqual([expect.stringContaining('lacks the key')]);
+    expect(await listRefusals(source, node, planWith('set'))).toEqual([]);
+  },
+);
