@@ -35,6 +35,7 @@ export const ENGINE_FILES_WITH_PROTOCOLS: readonly string[] = [
   'src/vault/checks/schema.ts',
   'src/vault/checks/sequencers.ts',
   'src/vault/checks/stored-parts.ts',
+  'src/vault/sets/catalogue.ts',
   'src/vault/sets/not-started.ts',
 ];
 

@@ -54,6 +54,8 @@ export interface BackupFacts extends Subject {
   readonly replaced: Fact<string | undefined>;
   /** As `explainDiscarded` returns it. */
   readonly discarded: Fact<string | undefined>;
+  /** Why no version of the node's software can run it, as its manifest shows. */
+  readonly unstartable?: string | undefined;
   /** The config's databases that it does not have. */
   readonly lacking: Fact<readonly string[]>;
   /** A sentence for each component that was taken from another address than the config's. */
@@ -80,6 +82,7 @@ export interface Fault {
     | 'unverified'
     | 'replaced'
     | 'discarded'
+    | 'unstartable'
     | 'test-failed'
     | 'archived'
     | 'other-source'
@@ -119,6 +122,7 @@ export function listFaults(facts: BackupFacts, age?: AgeLimit): Fault[] {
     ...listDoubts(findings),
     ...toFaults('replaced', 'unproven', getIfChecked(facts.replaced)),
     ...toFaults('discarded', 'unproven', getIfChecked(facts.discarded)),
+    ...toFaults('unstartable', 'unproven', facts.unstartable),
     ...listRecordedFaults(facts.evidence, facts),
     ...listColdKeys(list(facts.archived), findings).map(toArchivedFault),
     ...toFaults('other-source', 'unproven', otherSources.length === 0 ? undefined : otherSources.join('; ')),

@@ -60,6 +60,8 @@ function formatRejectionRemedy({ name, kind }: CheckedNode, rejection: Rejection
     return `\`ledgerhold restore plan --node ${name}\` prints the command that thaws it. Change the lifecycle rule, so that the newest backup stays readable.`;
   if (rejection?.cause === 'replaced')
     return `Run \`ledgerhold restore plan --node ${name}\`. If the replacement has all the data, run \`ledgerhold accept-rollback --node ${name}\` instead.`;
+  if (rejection?.cause === 'unstartable')
+    return `Install the version that ${name} had before, and restore an earlier backup with \`ledgerhold restore run --node ${name}\`.`;
   if (rejection?.cause !== 'conflict') return formatBackupRemedy(name);
   if (rejection.isPruned === true)
     return `Run \`ledgerhold backup --node ${name}\`, and let its source prune only what is older than its backups.`;
@@ -133,6 +135,7 @@ export const restorableCheck: VaultCheck = {
       ...toGenesisFindings(name, genesis, ruleChange),
       ...(rejection?.cause === 'archived' ? [toWarnFinding('BACKUP_ARCHIVED', rejection.text, remedy)] : []),
       ...(rejection?.cause === 'discarded' ? [toWarnFinding('BACKUP_DISCARDED', rejection.text, remedy)] : []),
+      ...(rejection?.cause === 'unstartable' ? [toWarnFinding('BACKUP_CANNOT_START', rejection.text, remedy)] : []),
       ...(doubt === undefined
         ? []
         : [

@@ -10,6 +10,7 @@ import { getRecoveryPoint } from '#core/sets/recovery-point.ts';
 import type { Vault } from '#core/vault.ts';
 import { createUnknownFinding, type Finding } from '#core/verify/proof.ts';
 import { memoizeFirstCall } from '#io/async/memoize.ts';
+import { explainPrematureUpgrade } from '#protocols/canton/protocol-versions.ts';
 import { getRollbacksPrefix } from '../layout/layout.ts';
 import { readOrAddFinding } from '../logs/verify-log.ts';
 import type { StoredEvidence } from '../records/evidence.ts';
@@ -78,6 +79,7 @@ function describeManifest(seq: number, manifest: Manifest | undefined, evidence:
     evidence,
     replaced: NO_HISTORY,
     discarded: NO_HISTORY,
+    unstartable: manifest && explainPrematureUpgrade(manifest),
     expired: UNVERIFIED,
     findings: UNVERIFIED,
     archived: UNVERIFIED,

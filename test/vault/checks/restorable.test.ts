@@ -7,7 +7,7 @@ import { restorableCheck } from '#vault/checks/node-checks.ts';
 import type { CheckedNode, VaultCheckPorts } from '#vault/checks/ports.ts';
 import { resolveTrustedKeys } from '#vault/logs/trust.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
-import { buildReading, generateKeys, runToyBackup } from '../../support/sets/toy-sets.ts';
+import { buildReading, buildToyRun, createToySteps, generateKeys, runToyBackup } from '../../support/sets/toy-sets.ts';
 
 const keys = generateKeys();
 const hour = (n: number): Date => new Date(Date.UTC(2026, 10, 1, n));
@@ -26,9 +26,9 @@ function backUp(vault: MemoryVault, role: 'participant' | 'sequencer', n: number
   return runToyBackup(fixture, toSlot(hour(n)), run, { [role]: reading });
 }
 
-function checkParticipant(vault: MemoryVault, now: Date, ports: Partial<VaultCheckPorts> = {}) {
+function checkParticipant(vault: MemoryVault, now: Date, ports: Partial<VaultCheckPorts> = {}, roles?: string[]) {
   const participant = createNode('participant', true);
-  const inspector = createInspector([participant, createNode('sequencer', false)], {
+  const inspector = createInspector([participant, { ...createNode('sequencer', false), ...(roles && { roles }) }], {
     vault,
     now,
     network: 'toy-net',
@@ -59,4 +59,47 @@ test('the status check raises an alarm if a volume snapshot lookup fails', async
   expect(await checkParticipant(vault, hour(2), { verifySnapshots: async () => [unseen] })).toContainEqual(
     expect.objectContaining({ text: 'participant/1: no answer', alarm: 'CHECK_FAILED' }),
   );
+});
+
+const MEMBER = 'PAR::bank::1220ab';
+const SYNCHRONIZER = 'sync::1220cd::35-0';
+
+/** Backs up a node with one database, of which it takes these notes. Its ledger has no rules. */
+async function backUpNotes(vault: MemoryVault, role: string, protocol: string, notes: Record<string, string>, n = 1) {
+  const components = [{ component: ComponentName.parse(role), role }];
+  const run = buildToyRun(toSlot(hour(n)), { node: NodeName.parse(role), protocol, components });
+  const steps = createToySteps({ vault, keys, protocol: lookupWithoutRules(protocol), now: () => hour(n) }, run, {});
+  const { finish } = steps.ports.captures;
+  Object.assign(steps.ports.captures, { finish: async (handle: string) => ({ ...(await finish(handle)), notes }) });
+
+  await steps.claim();
+  await steps.capture();
+  await steps.seal();
+}
+
+function lookupWithoutRules(name: string) {
+  const { roles, ...protocol } = getProtocol(name);
+  const optional = Object.entries(roles).map(([role, each]) => [role, { ...each, required: false }] as const);
+  return { ...protocol, roles: Object.fromEntries(optional), laws: [], sameIdentity: [] };
+}
+
+test('status fails a Splice validator that a sequencer of the config has disabled', async () => {
+  const vault = new MemoryVault();
+  await backUpNotes(vault, 'participant', 'splice', { identity: MEMBER, synchronizers: SYNCHRONIZER });
+  await backUpNotes(vault, 'sequencer', 'splice-sv', { historyScope: SYNCHRONIZER, excludedMembers: MEMBER });
+  const check = (roles: string[]) => checkParticipant(vault, hour(2), { lookupProtocol: lookupWithoutRules }, roles);
+
+  expect(await check(['sequencer'])).toMatchObject([{ level: 'fail', text: expect.stringContaining('would refuse') }]);
+  expect(await check(['participant'])).toMatchObject([{ level: 'ok' }]);
+});
+
+test('status says how to go back after a premature upgrade', async () => {
+  const vault = new MemoryVault();
+  await backUpNotes(vault, 'participant', 'canton', { 'schema.version': '6.9', synchronizers: SYNCHRONIZER });
+  await backUpNotes(vault, 'participant', 'canton', { 'schema.version': '8.0', synchronizers: SYNCHRONIZER }, 2);
+
+  expect(await checkParticipant(vault, hour(3), { lookupProtocol: lookupWithoutRules })).toMatchObject([
+    { level: 'ok', text: expect.stringContaining('from participant/1') },
+    { problem: 'BACKUP_CANNOT_START', remedy: expect.stringContaining('restore run --node participant') },
+  ]);
 });

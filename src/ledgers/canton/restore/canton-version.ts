@@ -1,23 +1,19 @@
 import { DUMP } from '#core/kinds/dump.ts';
 import { listData } from '#core/kinds/kinds.ts';
 import { byHand } from '#core/restore/steps.ts';
-import { parseGeneration, selectLatestGenerations } from '#core/sets/generations.ts';
 import type { Manifest } from '#core/sets/manifest.ts';
 import type { LedgerNeeds } from '#features/restore/contracts/ledger.ts';
 import type { StepSource } from '#features/restore/contracts/recovery.ts';
 import { findSetOf, type RecoveredNode } from '#features/restore/deployment/node.ts';
 import { readUnlessVaultLost } from '#features/restore/shared/unread.ts';
 import { mapConcurrent } from '#io/async/map-concurrent.ts';
-import { isCanton37OrLater, isCanton38OrLater, SCHEMA_NOTE } from '#protocols/canton/schema.ts';
+import { getSchemaVersion, listProtocolVersions, OLDEST_PROTOCOL } from '#protocols/canton/protocol-versions.ts';
+import { isCanton37OrLater, isCanton38OrLater } from '#protocols/canton/schema.ts';
 import { SCHEMA_ROLES } from '#protocols/canton/schema-reads.ts';
-import { getBackupSynchronizers } from '#protocols/canton/synchronizers.ts';
 import { findNewestManifest } from '#vault/sets/newest.ts';
 
 /** For Canton 3.8. Source: `DbVersionCheck.scala`. */
 const OLDEST_MAJOR = 15;
-
-/** For Canton 3.7. Source: `ProtocolVersion.scala`. */
-const OLDEST_PROTOCOL = 36;
 
 /** Undefined for a dump, which is loaded into the present server. */
 function findRestoredMajor(backup: Manifest, component: string): number | undefined {
@@ -29,17 +25,8 @@ function findRestoredMajor(backup: Manifest, component: string): number | undefi
   return isDump ? undefined : Number(major);
 }
 
-const getSchemaVersion = ({ facts }: Manifest, component: string): string | undefined =>
-  facts[`${component}.${SCHEMA_NOTE.version}`];
-
-/** The lowest of the synchronizers that the node was on, without those that an upgrade had replaced. */
-function findProtocolVersion(backup: Manifest, component: string): number | undefined {
-  if (getSchemaVersion(backup, component) === undefined) return undefined;
-
-  const ids = [...getBackupSynchronizers(backup, component), backup.facts[`${component}.historyScope`]];
-  const latest = selectLatestGenerations(ids.flatMap((id) => parseGeneration(id) ?? []));
-  return Math.min(...latest.map(({ id }) => Number(/::(\d+)-\d+$/.exec(id)?.[1] ?? Infinity)));
-}
+const findProtocolVersion = (backup: Manifest, component: string): number | undefined =>
+  getSchemaVersion(backup, component) === undefined ? undefined : Math.min(...listProtocolVersions(backup, component));
 
 /** Something that a backup brings back, and that Canton supports only before some release. */
 interface Limit {
