@@ -1,10 +1,14 @@
 import type { Client } from 'pg';
 import { pollUntilDefined } from '#test/support/processes.ts';
 
-/** The ends of the matched periods, up to protocol version 35 and after it. Canton 3.5 lacks the second table. */
+/** Canton 3.8 also matches a participant's commitments with its own. */
+const OWN_ID = `SELECT internal_id FROM lapi_string_interning, common_node_id
+  WHERE external_string = 'n|' || identifier || '::' || namespace`;
+
+/** The ends of the periods that a counterparty has matched, up to protocol version 35 and after it. Canton 3.5 lacks the second table. */
 const MATCHES = {
   par_outstanding_acs_commitments: 'matching_state = 2',
-  par_acs_commitment_period_match: 'true',
+  par_acs_commitment_period_match: `participant_id NOT IN (${OWN_ID})`,
 };
 
 async function hasMatchAfter(client: Client, micros: number): Promise<boolean> {
