@@ -12,7 +12,7 @@ import {
   type CommitmentsResult,
   checkCommitments,
 } from '#ledgers/canton/import/commitments.ts';
-import { CantonImportJson } from '#ledgers/canton/import/json.ts';
+import { CantonImportJson, type ImportResult } from '#ledgers/canton/import/json.ts';
 import { type ImportRequest, prepareImport } from '#ledgers/canton/import/prepare.ts';
 import { createBaseContext } from '../../base-context.ts';
 import { type CliContext, type CommandResult, DEFAULT_CONFIG, type HandlerFactory } from '../../command.ts';
@@ -102,9 +102,14 @@ async function runPrepareImport(
 
   const ctx = await loadExportContext(cli, { from, ...(fromEnv !== undefined && { fromEnv }) });
   const result = await prepareImport(ctx, { ...flags, from, copyUrl, export: folder });
-  const isWrong = result.wrongSignatures.length > 0;
-  const outcome = isWrong ? ({ exit: 1, code: 'WRONG_SIGNATURES' } as const) : ({ exit: 0, code: 'PREPARED' } as const);
-  return { ...outcome, data: result, schema: CantonImportJson, text: formatImport(result, cli.renderAdvice) };
+  const text = formatImport(result, cli.renderAdvice);
+  return { ...judgeImport(result), data: result, schema: CantonImportJson, text };
+}
+
+function judgeImport({ wrongSignatures, leftOut }: ImportResult): Pick<CommandResult, 'exit' | 'code'> {
+  if (wrongSignatures.length > 0) return { exit: 1, code: 'WRONG_SIGNATURES' };
+  if (leftOut.some(({ reason }) => reason === 'no-coins')) return { exit: 1, code: 'COINS_MISSING' };
+  return { exit: 0, code: 'PREPARED' };
 }
 
 async function runCommitments(cli: CliContext, flags: CommitmentsFlags): Promise<CommandResult> {

@@ -13,9 +13,10 @@ import {
 } from '#protocols/canton/import/script.ts';
 import { type OwnerSignature, parseSignatures } from '#protocols/canton/import/signatures.ts';
 import { isCanton37OrLater } from '#protocols/canton/schema.ts';
+import { isVettedBySplice } from '#protocols/canton/splice/own-dars.ts';
 import { ExportWriter } from '../export/files.ts';
 import { type ExportContext, hasVault, openSource, type SourceRequest } from '../export/source.ts';
-import { copyExportedContracts, copyScanContracts, isToHost } from './contracts.ts';
+import { copyExportedContracts, copyScanContracts, isOfSplice, isToHost } from './contracts.ts';
 import { type Exported, readExportedDar, readExportIndex, readPartiesText } from './exported.ts';
 import type { ImportResult } from './json.ts';
 
@@ -38,11 +39,14 @@ export function prepareImport(ctx: ExportContext, request: ImportRequest): Promi
     const exported = await readExportIndex(ctx.resolvePath(request.export));
     const signatures = await readSignatures(ctx, request.signatures ?? []);
     const present = await readNewParticipant(ctx, request, exported);
-    const { moves, wrong } = applySignatures(planMoves(exported, present), signatures);
+    const { moves: planned, wrong } = applySignatures(planMoves(exported, present), signatures);
 
     using writer = new ExportWriter(unfinished);
-    const { count, isSplice } = await copyExportedContracts(ctx, exported, moves, writer);
-    const fromScan = isSplice ? await copyScanContracts(ctx, request.scan ?? findScan(ctx, request), moves, writer) : 0;
+    const isSplice = await isOfSplice(ctx, exported);
+    const { moves, fromScan } = isSplice
+      ? await copyScanContracts(ctx, request.scan ?? findScan(ctx, request), planned, writer)
+      : { moves: planned, fromScan: 0 };
+    const fromExport = await copyExportedContracts(ctx, exported, moves, writer);
     const dars = await copyDars(exported, present, isSplice, writer);
 
     const hashes = formatHashes(moves);
@@ -61,7 +65,7 @@ export function prepareImport(ctx: ExportContext, request: ImportRequest): Promi
       files: { script: SCRIPT_FILE, ...(hashes !== '' && { hashes: HASHES_FILE }) },
       ...summarizeMoves(moves),
       wrongSignatures: wrong,
-      contracts: { fromExport: count, fromScan },
+      contracts: { fromExport, fromScan },
       dars: dars.length,
     };
   });
@@ -122,7 +126,7 @@ async function copyDars(
   const dars: ScriptPlan['dars'][number][] = [];
   for (const dar of exported.dars) {
     const file = writer.addDar(dar, await readExportedDar(exported, dar.mainPackage));
-    const isLeftToSplice = isSplice && dar.name.startsWith('splice-');
+    const isLeftToSplice = isSplice && isVettedBySplice(dar.name);
     const vetted = synchronizers.filter(
       ({ vetting }) => !isLeftToSplice && vetting?.instance.includes(dar.mainPackage),
     );

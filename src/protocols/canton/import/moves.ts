@@ -20,6 +20,8 @@ export const LeftOutReason = z.enum([
   'not-connected',
   /** The old participant's own party, which only Splice moves. */
   'admin-party',
+  /** Scan has not returned its contracts. */
+  'no-coins',
 ]);
 export type LeftOutReason = z.infer<typeof LeftOutReason>;
 

@@ -14,8 +14,10 @@ import { type ImportRecord, readImportRecords } from '../import/records.ts';
 
 const Snapshot = z.object({ acs_snapshot: z.base64() });
 
-/** Scan's own limit for this call is a minute. */
-const RESPONSE_TIMEOUT_MS = 120_000;
+/** The limit for this call in Scan's image. */
+const RESPONSE_TIMEOUT_MS = 20 * 60_000;
+/** In seconds. Together they outlast a short outage. */
+const RETRY_DELAYS = [1, 4, 15, 40];
 const MAX_UNPACKED_BYTES = 2 ** 30;
 
 /**
@@ -28,7 +30,7 @@ export function createScanContractReader(
 ): (party: string) => Promise<ImportRecord[]> {
   const base = `${scan.replace(/\/+$/, '')}/api/scan/v0/acs`;
   const call = http([scan], { totalMs: RESPONSE_TIMEOUT_MS, maxBytes: MAX_NODE_RESPONSE_BYTES });
-  const retry = { timing: systemRetryTiming, pacer: getPacer(base) };
+  const retry = { timing: systemRetryTiming, pacer: getPacer(base), delays: RETRY_DELAYS };
 
   async function fetchRecords(party: string): Promise<ImportRecord[]> {
     const response = await call(`${base}/${encodeURIComponent(party)}`, { signal });

@@ -166,6 +166,7 @@ describe('the folder of an import', () => {
 describe('on Splice', () => {
   const TOP_UP = 'splice-wallet:Splice.Wallet.TopUpState:ValidatorTopUpState';
   let token: Created;
+  let ofBob: Created;
 
   beforeEach(async () => {
     old.create({ signatories: [LOCAL, DSO] });
@@ -173,6 +174,8 @@ describe('on Splice', () => {
     old.create({ signatories: [LOCAL], template: TOP_UP });
     token = old.create({ signatories: [LOCAL, ISSUER] });
     old.rows.par_dars.push([PACKAGE.slice(1), 'splice-amulet', '0.1.0', Buffer.of(1)]);
+    old.rows.par_dars.push([PACKAGE.slice(2), 'splice-util-featured-app-proxies', '1.0.0', Buffer.of(1)]);
+    ofBob = old.create({ signatories: [BOB, ISSUER] });
     heir.host(LOCAL, { serial: 4 });
     await exportOld();
   });
@@ -182,8 +185,17 @@ describe('on Splice', () => {
     const scan = await startScan({ [ALICE]: [shared], [BOB]: [shared], [LOCAL]: 400 });
     const result = await prepare('out', '--scan', scan, ...(await sign({ [ALICE]: KEYS.alice, [BOB]: KEYS.bob })));
 
-    expect(result).toMatchObject({ ids: listIds(token, shared), contracts: { fromExport: 1, fromScan: 1 } });
-    expect(result.plan.dars.map(({ vetOn }) => vetOn)).toEqual([[ONE], []]);
+    expect(result).toMatchObject({ ids: listIds(token, ofBob, shared), contracts: { fromExport: 2, fromScan: 1 } });
+    expect(result.plan.dars.map(({ vetOn }) => vetOn)).toEqual([[ONE], [], [ONE]]);
+  });
+
+  test('a party for which Scan fails is left out, and the answers for the others are kept', async () => {
+    const coin = heir.create({ signatories: [DSO, ALICE], argument: Buffer.of(1) });
+    const scan = await startScan({ [ALICE]: [coin], [BOB]: 400 });
+    const result = await prepare('out', '--scan', scan, ...(await sign({ [ALICE]: KEYS.alice, [BOB]: KEYS.bob })));
+
+    expect(result).toMatchObject({ exit: 1, ids: listIds(token, coin), leftOut: [{ party: BOB, reason: 'no-coins' }] });
+    expect(listParties(result.plan.parties)).toEqual([ALICE, LOCAL]);
   });
 
   test.each([

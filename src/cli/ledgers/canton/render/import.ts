@@ -15,6 +15,7 @@ const WHY_LEFT_OUT: Readonly<Record<LeftOutReason, string>> = {
   'unknown-hosting': 'the new participant lacks its present hosting. If it is still catching up, run this again',
   'not-connected': 'the new participant has not joined this synchronizer. Connect it, and run this again',
   'admin-party': 'it is the old participant’s own party, which no other participant can host',
+  'no-coins': 'Scan has not returned its coins. Run the script, and then run this again for the remaining parties',
 };
 
 const WHY_WRONG: Readonly<Record<WrongSignature['reason'], string>> = {

@@ -8,6 +8,7 @@ import { ParticipantUnreadable } from '../../export/errors.ts';
 import { type ExportSink, readParticipant } from '../../export/read-participant.ts';
 import { getPartyHint } from '../../export/selection.ts';
 import { parseImportRecord } from '../../import/records.ts';
+import { isVettedBySplice } from '../own-dars.ts';
 import type { SpliceNode } from '../schema.ts';
 
 /** What the old participant has, and a recovery from its identities alone does not bring back. */
@@ -30,7 +31,7 @@ const PARTICIPANT = 'participant';
 
 /** A validator creates these contracts again. */
 const RECREATED = /^splice-.*:(?:WalletAppInstall|ValidatorRight|ValidatorTopUpState)$/;
-const OWN_DAR = /^(?:splice-|canton-|AdminWorkflows)/;
+const CANTON_DAR = /^(?:canton-(?:builtin|api)-|AdminWorkflows)/;
 
 type OpenSql = (tables: readonly string[]) => AsyncIterable<Uint8Array>;
 
@@ -78,7 +79,9 @@ async function summarize(source: string, id: string, openSql: OpenSql): Promise<
     contracts: [...counts].map(([template, count]) => ({ template, count })).toSorted((a, b) => b.count - a.count),
     externalParties: parties.flatMap(({ party, kind, leftOut }) => (kind === 'external' && !leftOut ? party : [])),
     sharedParties: parties.flatMap(({ party, otherHosts }) => (otherHosts.length > 0 ? party : [])),
-    dars: [...new Set(dars.map(({ name }) => name))].filter((name) => !OWN_DAR.test(name)),
+    dars: [...new Set(dars.map(({ name }) => name))].filter(
+      (name) => !CANTON_DAR.test(name) && !isVettedBySplice(name),
+    ),
     users,
   };
 }

@@ -49,6 +49,7 @@ function createExchange(): ParticipantLedger {
   ledger.create({ signatories: [WALLET, CUSTOMER] });
   ledger.create({ signatories: [CUSTOMER] });
   ledger.rows.par_dars.push(['1', 'tokens', '1.0.0', Buffer.of(1)], ['2', 'splice-amulet', '0.1.0', Buffer.of(2)]);
+  ledger.rows.par_dars.push(['3', 'splice-test-token-v1', '1.0.0', Buffer.of(3)]);
   return ledger;
 }
 
@@ -81,10 +82,10 @@ test('`splice recover` counts what it would leave behind, without the coins', as
     contracts: [{ template: TEMPLATE, count: 2 }],
     externalParties: [CUSTOMER],
     sharedParties: [SHARED],
-    dars: ['tokens'],
+    dars: ['tokens', 'splice-test-token-v1'],
   });
   expect(text).toContain(
-    `leave behind:\n  - 2 contracts of ${TEMPLATE}\n  - 1 external party: customer\n  - 1 DAR: tokens`,
+    `leave behind:\n  - 2 contracts of ${TEMPLATE}\n  - 1 external party: customer\n  - 2 DARs: tokens`,
   );
 });
 
