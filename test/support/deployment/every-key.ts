@@ -321,6 +321,15 @@ export const DEPLOYABLE: readonly object[] = [
       },
     ],
   }),
+  withKeys({
+    aws: { ...aws, encryptionKey: createKeyArn() },
+    nodes: [{ ...multichain, auth: { password: createSecret() }, machine: { role: 'miner-role' } }],
+  }),
+  withNodes({
+    ...canton,
+    probe: { subnets: vpc.subnets, securityGroups: vpc.securityGroups, automatic: true },
+    components: { participant: { rds: 'one-db', positions: { url: createSecret(), findDatabase: true } } },
+  }),
   withNodes(canton, {
     ...canton,
     name: 'two',
