@@ -1,8 +1,6 @@
-import { Stack, Token } from 'aws-cdk-lib';
 import type { Construct } from 'constructs';
+import { isRegionKnown } from '../network/known-region.ts';
 import type { Remark } from './remarks.ts';
-
-export const isRegionKnown = (scope: Construct): boolean => !Token.isUnresolved(Stack.of(scope).region);
 
 /**
  * The config of a stack without `env` has only a stand-in for its Region. Without `--region`, a printed command uses the

@@ -7,8 +7,8 @@ import { findRecoveryEnd } from '#config/aws/recovery-mark.ts';
 import { isSetNode } from '#config/order.ts';
 import type { Config } from '#config/schema.ts';
 import type { Remark } from '../app/remarks.ts';
-import { isRegionKnown } from '../app/unknown-region.ts';
 import { findNetworkParts } from '../network/api-routes.ts';
+import { isRegionKnown } from '../network/known-region.ts';
 import type { LedgerholdProps, NodeProps, ProbeProps } from '../props.ts';
 import { describeDefaultCost } from './default-cost.ts';
 import {

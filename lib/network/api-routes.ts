@@ -1,4 +1,4 @@
-import { Annotations, AspectPriority, Aspects, Stack, Token } from 'aws-cdk-lib';
+import { Annotations, AspectPriority, Aspects } from 'aws-cdk-lib';
 import { CfnRoute, CfnSubnet, CfnVPCEndpoint, type ISubnet, type IVpc, Subnet } from 'aws-cdk-lib/aws-ec2';
 import type { Construct } from 'constructs';
 import {
@@ -11,6 +11,7 @@ import {
   type SubnetRoutes,
 } from '#core/aws/vpc-routes.ts';
 import { addRefusal } from '../refusals.ts';
+import { isRegionKnown } from './known-region.ts';
 
 /** The services, such as `rds`, for which none of the given constructs is an endpoint in the VPC. */
 export function listMissingEndpoints(all: readonly Construct[], vpcId: string, services: readonly string[]): string[] {
@@ -100,7 +101,7 @@ function checkCopyRoutes(scope: Construct, needs: RouteNeeds, routes: readonly (
   );
 
   const id = 'ledgerhold:cross-region-copies';
-  if (Token.isUnresolved(Stack.of(scope).region))
+  if (!isRegionKnown(scope))
     Annotations.of(scope).addWarningV2(id, `the stack has no \`env\`. If it is deployed in another Region, ${text}`);
   else if (isCertain) addRefusal(scope, id, text);
   else Annotations.of(scope).addWarningV2(id, text);
