@@ -3,9 +3,10 @@
  * `createStacks(app, 'ledgerhold.yaml')` adds it as stacks of its own. The other constructs are its parts.
  */
 import type { App, Stack } from 'aws-cdk-lib';
+import { findUnprotectedSnapshots } from '#config/aws/unprotected.ts';
 import { listRequiredParts } from './app/own-app.ts';
 import { withConciseConstructorErrors, withConfigFile } from './app/read-config.ts';
-import { listUndecidedRemarks } from './app/unprotected.ts';
+import { toRemark } from './app/remarks.ts';
 import { ChainBackup as BackupOfChain, type ChainBackupProps } from './chain/backup.ts';
 import { Ledgerhold as NetworkBackup } from './construct/ledgerhold.ts';
 import { createSecondVaultStack, type SecondVaultStack } from './copies/second-vault-stack.ts';
@@ -63,7 +64,7 @@ export const backupsOf = (file: string): readonly [GroupProps, ...GroupProps[]] 
       ...(first.remarks ?? []),
       ...listUnusedKeyRemarks(config),
       ...listUntestedRemarks(config, false),
-      ...listUndecidedRemarks(config, document),
+      ...findUnprotectedSnapshots(config, document).map(toRemark),
     ];
     return [{ ...first, remarks, document, requiredParts: listRequiredParts(config) }, ...others];
   });

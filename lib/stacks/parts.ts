@@ -2,10 +2,10 @@ import { Stack, Token } from 'aws-cdk-lib';
 import type { Construct } from 'constructs';
 import { type EksFunctionPlan, planEksFunctions } from '#config/aws/eks.ts';
 import { PAGER_ONLY } from '#config/aws/problems.ts';
+import { findUnprotectedSnapshots } from '#config/aws/unprotected.ts';
 import type { Config } from '#config/schema.ts';
 import type { getStackName } from '#core/aws/deployed-names.ts';
 import { addRemarks, type Remark, toRemark } from '../app/remarks.ts';
-import { listUndecidedRemarks } from '../app/unprotected.ts';
 import { ChainBackup } from '../chain/backup.ts';
 import { buildDrillsProps, Drills } from '../drills/drills.ts';
 import { buildDrillTasksProps, DrillTasks } from '../drills/tasks.ts';
@@ -53,8 +53,8 @@ export function createParts(config: Config, options: PartsOptions): GroupBackup 
   };
   const placeGroup = (group: number, node?: string) =>
     place({ kind: { group }, id: 'LedgerBackup', title: 'backup of', node });
-  const undecided = document && decidedByProps === undefined ? listUndecidedRemarks(config, document) : [];
-  const remarks = [...adaptToOwnTopics(first.remarks ?? [], own), ...undecided];
+  const undecided = document && decidedByProps === undefined ? findUnprotectedSnapshots(config, document) : [];
+  const remarks = [...adaptToOwnTopics(first.remarks ?? [], own), ...undecided.map(toRemark)];
   // The construct grants to the roles in its props.
   const machineAccess = decidedByProps === undefined ? first.machineAccess : undefined;
   const recovery = first.recovery && { ...first.recovery, grants: options.grants };

@@ -1,5 +1,6 @@
 import { listChainCompanionNodes } from '#config/chain/payloads.ts';
 import { isSetNode } from '#config/order.ts';
+import { parseWithSourceMap } from '#config/yaml/source-map.ts';
 import {
   type CheckProblem,
   isUnchecked,
@@ -129,6 +130,7 @@ export async function runPreDeployChecks(
   const setNodes = selectNamedOrEnabledNodes(ctx.config, request.node).filter(isSetNode);
   const deployContext: DeployContext = {
     config: ctx.config,
+    document: ctx.stack === undefined ? parseWithSourceMap(ctx.configFile, ctx.configText).root : undefined,
     clock: ctx.clock,
     node: request.node,
     setNodes,

@@ -1,5 +1,6 @@
-import { expect, test } from '@jest/globals';
+import { expect, jest, test } from '@jest/globals';
 import { NetworkName, NodeName, toInstant } from '#core/names.ts';
+import { DEPLOY_CHECKS } from '#features/doctor/deploy/registry.ts';
 import { runDoctor, runPreDeployChecks } from '#features/doctor/doctor.ts';
 import { DoctorJson, toDoctorJson } from '#features/doctor/json.ts';
 import { sha256 } from '#io/crypto/digest.ts';
@@ -47,4 +48,22 @@ test('doctor warns before deployment about a node that no Lambda can back up', a
     { check: 'aws-config', level: 'warn', text: expect.stringContaining('no Lambda can back up') },
     { check: 'aws-config', level: 'warn', text: expect.stringContaining('notifies nobody') },
   ]);
+});
+
+test.each([
+  ['has not chosen', '', '', [/of bank.*no test restores/]],
+  ['has declined only the probe', ', probe: false', '', [/^no test restores/]],
+  ['has declined both', ', probe: false', ', drills: false', []],
+])('before deployment, doctor refuses like synthesis if a config file %s', async (_, ofNode, ofAws, texts) => {
+  using spies = new DisposableStack();
+  for (const check of DEPLOY_CHECKS.filter(({ id }) => id !== 'aws-config'))
+    spies.use(jest.spyOn(check, 'run').mockResolvedValue([]));
+
+  const node = `{ name: bank, protocol: canton, components: { participant: { rds: ledger } }${ofNode} }`;
+  const ctx = await folder.load([node], { more: `aws: { account: '111111111111', region: eu-central-1${ofAws} }` });
+  const listRefusals = async (stack?: string) =>
+    toDoctorJson(await runPreDeployChecks({ ...ctx, stack })).findings.filter(({ level }) => level === 'fail');
+
+  expect(await listRefusals()).toMatchObject(texts.map((text) => ({ text: expect.stringMatching(text) })));
+  expect(await listRefusals('Ledger')).toEqual([]);
 });

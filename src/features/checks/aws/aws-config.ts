@@ -2,6 +2,7 @@ import { findLongCopyQueues } from '#config/aws/copy-queue.ts';
 import { findAwsProblems } from '#config/aws/problems.ts';
 import { appendRefusalNote, decideRefusals } from '#config/aws/recovery-mark.ts';
 import { findSecretVersionOverruns } from '#config/aws/secret-versions.ts';
+import { findUnprotectedSnapshots } from '#config/aws/unprotected.ts';
 import type { Config } from '#config/schema.ts';
 import type { CheckFinding } from '#core/checks/results.ts';
 
@@ -10,6 +11,8 @@ interface AwsConfigContext {
   /** The nodes to check. Default: all. */
   readonly names: readonly string[] | undefined;
   readonly isDeploying?: boolean;
+  /** The config file that is to be deployed, as it was written. */
+  readonly document?: unknown;
   /** Only `doctor` fails for what synthesis refuses. `status` judges the backups, which may still work. */
   readonly isProbing?: boolean;
   readonly now?: Date;
@@ -20,11 +23,12 @@ export const awsConfigCheck = {
   id: 'aws-config',
   title: 'runs on AWS',
   run: async (ctx: AwsConfigContext): Promise<CheckFinding[]> => {
-    const { config, names, isDeploying = false, isProbing = false, now = new Date() } = ctx;
+    const { config, names, document, isDeploying = false, isProbing = false, now = new Date() } = ctx;
     const policy = isProbing ? decideRefusals(config, now) : { refuses: false };
 
     return [
       ...findAwsProblems(config, { isDeploying }),
+      ...(document === undefined ? [] : findUnprotectedSnapshots(config, document)),
       ...findSecretVersionOverruns(config),
       ...findLongCopyQueues(config),
     ]

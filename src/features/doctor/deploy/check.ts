@@ -6,6 +6,8 @@ import type { AccountCheck, Check } from '../../checks/check.ts';
 export type DeployContext = Parameters<AccountCheck['run']>[0] & {
   /** The only node to check, if one was named. */
   readonly node?: string | undefined;
+  /** The config file as it was written. Undefined for a stack's config, whose props have defaults. */
+  readonly document?: unknown;
 };
 
 /** A check before the first deployment. It changes nothing. */

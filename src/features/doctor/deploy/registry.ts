@@ -27,9 +27,10 @@ const lockCheck = createRetainedObjectLockCheck(async () => (await importAccount
 export const DEPLOY_CHECKS: readonly DeployCheck[] = [
   {
     ...awsConfigCheck,
-    run: ({ config, node, clock }) =>
+    run: ({ config, document, node, clock }) =>
       awsConfigCheck.run({
         config,
+        document,
         names: node === undefined ? undefined : [node],
         isDeploying: true,
         isProbing: true,
