@@ -145,8 +145,11 @@ async function checkKeyHasBackup(
   if (asked === undefined) return [];
   if (!(await maySign(ctx, chain, own, asked))) return [kept];
 
-  // Without the node's id, or before a backup has read them, nothing shows which key the secrets have.
-  const mayBeInSecret = hasKeySecrets(chain) && (id === undefined || secrets.length === 0);
+  // `keySecretsCheck` reports that no backup has stored a secret, and why.
+  if (hasKeySecrets(chain) && secrets.length === 0) return [];
+
+  // Without the node's id, nothing shows which key the secrets have.
+  const mayBeInSecret = hasKeySecrets(chain) && id === undefined;
   return [
     (mayBeInSecret ? toWarnFinding : toNotifyingFinding)(
       'VALIDATOR_KEY_MISSING',

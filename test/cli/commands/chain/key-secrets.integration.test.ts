@@ -121,6 +121,13 @@ beforeEach(async () => {
 });
 afterEach(() => stops.disposeAsync());
 
+test('before the first backup, `doctor` advises that backup, and not the secrets that are set', async () => {
+  const { text } = await cli('doctor', '--identity', 'identity.txt');
+
+  expect(text).toContain('no backup has read the validators’ keys yet');
+  expect(text).not.toContain('restore.keySecrets');
+});
+
 const readAccess = async () => Object((await cli('report', '--json')).json()).report.access;
 
 test('the report says which recipients open which stored keys, also after one of them has left', async () => {
