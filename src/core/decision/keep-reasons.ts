@@ -76,6 +76,7 @@ const TEXTS = {
   'newest-in-order': () => 'the newest backup that is in order',
   'order-unknown': () => 'its order is unknown, but no newer backup is in order',
   'newest-with-identities': () => 'the newest backup with the node’s identities',
+  'identities-of-later': () => 'it has the node’s identities, which a later backup lacks',
   'earlier-identity': () => 'the last backup of an earlier identity, until `ledgerhold prune --give-up` names it',
   'newest-whole': () => 'the newest whole backup',
   'newest-of-present': () => 'the newest backup of the present history',

@@ -28,7 +28,7 @@ import {
   keepUntilNewerIsRead,
 } from './rules/last-good.ts';
 import { keepGapClosers, keepHistory, keepUntilReplacementIsRead } from './rules/ledger.ts';
-import { keepBeforeIdentityChange, keepByReceivedSlot } from './rules/machine.ts';
+import { keepBeforeIdentityChange, keepByReceivedSlot, keepIdentitiesOfLater } from './rules/machine.ts';
 import {
   keepBeforeStandstill,
   keepFutureDated,
@@ -104,6 +104,7 @@ export const KEEP_RULES = {
     keepEarlierRecipients,
     keepEarlierIdentities,
     keepBeforeIdentityChange,
+    keepIdentitiesOfLater,
     keepAllWhileUnreadable,
     keepUntilNewerIsWhole,
     keepRepairable,

@@ -216,6 +216,7 @@ async function gatherBackups(
   live: readonly LiveSet[],
 ): Promise<GatheredSet[]> {
   const { vault, firstVault = vault, keep, timeZone, now, inspected, keptInFirst } = request;
+  const ownLimits = { ...request, pruningWindows: undefined };
   const { role, evidence, catalogue } = inventory;
   const manifests = live.map(({ row }) => row.manifest);
   const givenUpIdentities = await readGivenUpIdentities(firstVault, manifests);
@@ -230,6 +231,8 @@ async function gatherBackups(
     return {
       ...set,
       ...describeBackup(row, { evidence, role, now }),
+      // Each has its own ledger's limit, so that a machine cannot widen the gaps by naming another ledger later.
+      ...(request.machine && { pruningWindowHours: getMaxGapHours(ownLimits, row.manifest) }),
       dataTime: dataTime.value,
       hasUnknownDataTime: dataTime.value === undefined,
       hasTombstone: stored.tombstone !== undefined || keptInFirst?.has(set.seq) === false,

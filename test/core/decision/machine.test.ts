@@ -1,7 +1,7 @@
 import { expect, test } from '@jest/globals';
 import * as fc from 'fast-check';
 import type { RetentionPolicy } from '#core/sets/retention-policy.ts';
-import { keptFor, listKept, type Sample, toDate, toTime } from '../../support/decision/facts.ts';
+import { DAMAGED, keptFor, listKept, type Sample, toDate, toTime } from '../../support/decision/facts.ts';
 
 /** A backup that the store received on `day`, of a node with `perDay` backups a day. */
 const received = (day: number, claims: Sample = {}, perDay = 1): Sample => ({
@@ -43,6 +43,22 @@ test('false dates displace neither an imported dump nor the backups of a moved v
 test('false dates open no gap', () => {
   const real = [received(1, { reason: 'pre-upgrade' }), ...receivedOn(2, 3, 4, 5)];
   expect(listKept([...real, received(6, { day: 1.5 })], { maxGapHours: 48, now: toDate(6.5) })).toEqual([1, 3, 5, 6]);
+});
+
+test('a false record of damage opens no gap', () => {
+  const backups = [received(1, { reason: 'pre-upgrade', ...DAMAGED }), ...receivedOn(2, 3, 4, 5)];
+  expect(listKept(backups, { maxGapHours: 48, now: toDate(5.5) })).toEqual([1, 3, 5]);
+});
+
+test('keepIdentitiesOfLater: a claim to have the identities does not replace those on which a backup relies', () => {
+  const keepOf = (...states: ('held' | 'missing')[]) =>
+    listKept(
+      states.map((identities, n) => received(n + 1, { identities })),
+      { policy: { keepLast: 2 } },
+    );
+
+  expect(keepOf('held', 'held', 'missing', 'held')).toEqual([2, 3, 4]);
+  expect(keepOf('held', 'held', 'held')).toEqual([2, 3]);
 });
 
 test('false dates do not end the period of the history', () => {

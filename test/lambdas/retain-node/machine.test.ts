@@ -18,6 +18,8 @@ const STACK = { account: '111111111111', region: 'eu-central-1' };
 const machines = [{ node, schedule: { everySeconds: 86_400, timeZone: 'UTC' } }];
 const at = (day: number, minute = 0) => new Date(Date.UTC(2026, 10, day, 0, minute));
 
+const LONG_LIVED = { ...toyProtocol, restore: { ...toyProtocol.restore, maxAgeDays: 3650 } };
+
 interface Claims {
   readonly reason?: Reason;
   readonly holder?: string;
@@ -49,15 +51,22 @@ async function createVault(days: number) {
         signer: keys.signer,
         clock: { now: () => time },
         snapshots: { list: async () => [], remove: async () => 'removed' as const },
-        lookupProtocol: () => toyProtocol,
+        lookupProtocol: (name) => (name === 'toy' ? toyProtocol : LONG_LIVED),
         policy: { keep: { keepLast: 3 }, timeZone: 'UTC', ...config },
       },
     );
     return expired;
   }
 
+  /** Adds a changed copy of a manifest as the next one. */
+  async function forgeAfter(seq: number, changes: object): Promise<void> {
+    const real = await readManifest(vault, node, seq);
+    const forged = Manifest.parse({ ...real?.value, seq: seq + 1, previous: real?.sha256, ...changes });
+    await putSigned(vault, keys.signer, getManifestKey(node, seq + 1), forged);
+  }
+
   for (let day = 1; day <= days; day += 1) await backUp(at(day));
-  return { vault, backUp, retain };
+  return { vault, backUp, forgeAfter, retain };
 }
 
 test('a flood of backups expires the real ones no faster than the schedule', async () => {
@@ -79,13 +88,29 @@ test('the flood does not count once the node has left the config, although its l
 });
 
 test('a manifest that names the files of another backup does not take them along', async () => {
-  const { vault, backUp, retain } = await createVault(0);
+  const { vault, backUp, forgeAfter, retain } = await createVault(0);
   await backUp(at(1), { reason: 'pre-upgrade' });
-  const pinned = await readManifest(vault, node, 1);
-  const forged = { ...pinned?.value, seq: 2, previous: pinned?.sha256, slot: toSlot(at(1, 5)), reason: 'schedule' };
-  await putSigned(vault, keys.signer, getManifestKey(node, 2), Manifest.parse(forged));
+  await forgeAfter(1, { slot: toSlot(at(1, 5)), reason: 'schedule' });
   for (const day of [2, 3, 4]) await backUp(at(day));
 
   expect(await retain(at(4, 30))).toEqual(['toy-1/2']);
   expect([...vault.objects.keys()]).toContain(`sets/${node}/runs/${toSlot(at(1))}/1/app.bin`);
+});
+
+test('a manifest that claims the run of another backup stops retention', async () => {
+  const { backUp, forgeAfter, retain } = await createVault(0);
+  await backUp(at(1), { reason: 'pre-upgrade' });
+  await forgeAfter(1, { reason: 'schedule' });
+  for (const day of [2, 3, 4]) await backUp(at(day));
+
+  await expect(retain(at(4, 30))).rejects.toThrow('was stored twice');
+});
+
+test('a manifest that names another ledger opens no gap', async () => {
+  const { backUp, forgeAfter, retain } = await createVault(0);
+  await backUp(at(1), { reason: 'pre-upgrade' });
+  for (const day of [25, 48, 49, 50]) await backUp(at(day));
+  await forgeAfter(5, { slot: toSlot(at(50, 5)), protocol: 'other' });
+
+  expect(await retain(at(60))).toEqual([]);
 });

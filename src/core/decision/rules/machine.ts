@@ -6,7 +6,17 @@
 import { getAddingRules, getAnchoringRules, type RetentionPolicy } from '../../sets/retention-policy.ts';
 import type { Backup } from '../facts.ts';
 import { selectByPolicy } from '../periods.ts';
-import { isInOrder, isScheduled, isSound, type KeepRule, type Kept, keepEach, keepOne, type View } from '../view.ts';
+import {
+  isDamaged,
+  isInOrder,
+  isScheduled,
+  isSound,
+  type KeepRule,
+  type Kept,
+  keepEach,
+  keepOne,
+  type View,
+} from '../view.ts';
 import { keepGapClosers } from './ledger.ts';
 import { keepInUse, keepPinned } from './needed.ts';
 
@@ -64,11 +74,24 @@ function selectGroups(groups: readonly Group[], rules: RetentionPolicy, { calend
 
 /** The ranges of the ledger are the machine's word too, so they excuse no gap. */
 function closeGaps(view: View, recent: readonly Kept[]): readonly Kept[] {
-  const anchors = new Set([...recent, ...keepPinned(view), ...keepInUse(view)].map(({ seq }) => seq));
-  const counted = view.undamaged.map((backup) => ({ ...backup, sealedAt: getSlot(backup) }));
+  // The machine also records damage, so a damaged backup still anchors a gap.
+  const asUndamaged = { ...view, undamaged: view.backups };
+  const anchors = new Set([...recent, ...keepPinned(asUndamaged), ...keepInUse(asUndamaged)].map(({ seq }) => seq));
+  const counted = view.backups
+    .filter((backup) => !isDamaged(backup) || anchors.has(backup.seq))
+    .map((backup) => ({ ...backup, sealedAt: getSlot(backup) }));
 
   return keepGapClosers({ ...view, counted, anchors, kept: anchors, history: { facts: view.history.facts } });
 }
+
+/** A later backup may only claim to have the identities, so they stay as long as a backup that lacks them. */
+export const keepIdentitiesOfLater: KeepRule = ({ backups, undamaged }) =>
+  backups
+    .filter((backup) => isOfMachine(backup) && backup.identities === 'missing')
+    .flatMap((lacking) => {
+      const holder = undamaged.find(({ seq, identities }) => seq < lacking.seq && identities === 'held');
+      return keepOne(holder, { code: 'identities-of-later' });
+    });
 
 /** A later backup that claims an earlier identity again does not replace the last one from before the change. */
 export const keepBeforeIdentityChange: KeepRule = ({ backups }) => {
