@@ -4,6 +4,7 @@ import { toLockPolicy } from '#core/storage/object-lock.ts';
 import { listChainCompanionNodes } from '../chain/payloads.ts';
 import { isChainNode } from '../order.ts';
 import type { Config } from '../schema.ts';
+import { isMachineNode } from '../sections/machines.ts';
 import { getInitialChainSettings, getIntervalSeconds } from '../sets/every.ts';
 import { getObjectives } from './objectives.ts';
 
@@ -21,6 +22,7 @@ export const getReportPolicy = (config: Config): ReportPolicy => ({
       ...(chain && { chain: { node: chain.name, ...getInitialChainSettings(chain) } }),
       ...(retention && { retention }),
       ...(objectives && { objectives }),
+      ...(isMachineNode(node) && { hasMachine: true }),
     };
   }),
   hasSecondVault: config.secondVault !== undefined,

@@ -27,6 +27,8 @@ export const ReportPolicy = z.strictObject({
       chain: z.strictObject({ node: z.string(), ...ChainSettings.shape }).optional(),
       retention: RetentionPolicy.optional(),
       objectives: NodeObjectives.optional(),
+      /** A stack's machine backs it up, and signs the records of its schedule. */
+      hasMachine: z.literal(true).optional(),
     }),
   ),
   hasSecondVault: z.boolean(),

@@ -1,22 +1,41 @@
 import { getMaxLossSeconds } from '#core/alarms/alarms.ts';
 import { type ChainSettings, getChainIntervalSeconds, StoredSettings } from '#core/chain/settings.ts';
 import type { Objective } from '#core/reports/loss.ts';
-import type { ReportPolicy } from '#core/reports/report.ts';
+import type { ReportPolicy, RowParts } from '#core/reports/report.ts';
 import { listNumberedKeys } from '../access/listing.ts';
 import { readScheduleRecords, toDatedSchedule } from '../checks/schedules.ts';
 import { getSettingsPrefix } from '../layout/layout.ts';
 import { readDocument } from '../logs/documents.ts';
-import type { ReportedBackup, ReportedNode, ReportFacts } from './backups.ts';
+import { findPolicyNode, type ReportedBackup, type ReportedNode, type ReportFacts } from './backups.ts';
 
 const toChainMaxLoss = (settings: ChainSettings): number | null =>
   settings.enabled ? getMaxLossSeconds(getChainIntervalSeconds(settings)) * 1000 : null;
+
+const isPassed = ({ result }: RowParts): boolean => result === 'met' || result === 'not-applicable';
+
+/** A machine can record any schedule for any time, so its node passes only if it also passes by the config's. */
+export async function judgeByObjectives(
+  facts: ReportFacts,
+  node: ReportedNode,
+  judge: (objectives: readonly Objective[] | undefined) => RowParts,
+): Promise<RowParts> {
+  const byRecords = judge(await readObjectives(facts, node));
+  const configured = findPolicyNode(facts, node);
+  if (configured?.hasMachine !== true || !isPassed(byRecords)) return byRecords;
+
+  const byConfig = judge(guessObjectives(configured, [node.before ?? [], node.inPeriod].flat(), undefined));
+  if (isPassed(byConfig)) return byRecords;
+
+  const text = `${byConfig.text} Only the node’s machine states that its schedule was slower or off then.`;
+  return { ...byConfig, result: 'unknown', text };
+}
 
 /**
  * A node's objectives over time: as its manifests and schedule records have them, until a chain's settings take over.
  * Today's config stands in only for the time before any of these. Undefined if no objective is known for the start of
  * the period, or the chain's settings are damaged.
  */
-export async function readObjectives(facts: ReportFacts, backups: ReportedNode): Promise<Objective[] | undefined> {
+async function readObjectives(facts: ReportFacts, backups: ReportedNode): Promise<Objective[] | undefined> {
   const { vault, trust, policy, verified, period, now } = facts;
   const { node, before = [], inPeriod } = backups;
   const configured = policy?.nodes.find((each) => each.node === node);

@@ -7,7 +7,7 @@ import { formatSeconds } from '#core/time/format-seconds.ts';
 import { mapConcurrent } from '#io/async/map-concurrent.ts';
 import { readMaintenanceHistory } from '../records/maintenance.ts';
 import { citeEnds, getBasis, type ReportedBackup, type ReportedNode, type ReportFacts } from './backups.ts';
-import { readObjectives } from './objectives.ts';
+import { judgeByObjectives } from './objectives.ts';
 
 const HEADING = {
   id: 'rpo',
@@ -18,7 +18,7 @@ const HEADING = {
 export async function assessRpo(facts: ReportFacts): Promise<Control> {
   const maintenance = await readMaintenanceHistory({ ...facts, network: facts.verified.network }, new Date(facts.now));
   const rows = await mapConcurrent(facts.nodes, async (node) => {
-    const { details = [], ...judged } = judgeRpo(facts, node, await readObjectives(facts, node));
+    const { details = [], ...judged } = await judgeByObjectives(facts, node, (each) => judgeRpo(facts, node, each));
     const announced = maintenance.filter((each) => each.node === node.node);
     return buildRow(node.node, { ...judged, details: [...details, ...describeMaintenance(announced, facts)] });
   });

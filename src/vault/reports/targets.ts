@@ -1,5 +1,5 @@
 import { toInstant } from '#core/names.ts';
-import { measureLoss } from '#core/reports/loss.ts';
+import { measureLoss, type Objective } from '#core/reports/loss.ts';
 import {
   buildControl,
   buildRow,
@@ -15,7 +15,7 @@ import { formatSeconds } from '#core/time/format-seconds.ts';
 import { getDrillsPrefix } from '../layout/layout.ts';
 import { readLog } from '../logs/numbered.ts';
 import { citeEnds, findPolicyNode, getBasis, listProblems, type ReportedNode, type ReportFacts } from './backups.ts';
-import { readObjectives } from './objectives.ts';
+import { judgeByObjectives } from './objectives.ts';
 import { describeGap } from './rpo.ts';
 
 const HEADING = {
@@ -31,22 +31,26 @@ export async function assessTargets(facts: ReportFacts): Promise<Control | undef
   for (const node of facts.nodes) {
     const objectives = findPolicyNode(facts, node)?.objectives ?? {};
     const { dataLoss, recoveryTime } = objectives;
-    if (dataLoss !== undefined) rows.push(buildRow(node.node, await judgeLoss(facts, node, dataLoss, objectives)));
+    if (dataLoss !== undefined) {
+      const loss = await judgeByObjectives(facts, node, (each) => judgeLoss(facts, node, dataLoss, objectives, each));
+      rows.push(buildRow(node.node, loss));
+    }
     if (recoveryTime !== undefined) rows.push(buildRow(node.node, await judgeRecoveryTime(facts, node, recoveryTime)));
   }
   return rows.length === 0 ? undefined : buildControl(HEADING, rows);
 }
 
-async function judgeLoss(
+function judgeLoss(
   facts: ReportFacts,
   node: ReportedNode,
   limitSeconds: number,
   { isContinuous }: NodeObjectives,
-): Promise<RowParts> {
+  schedules: readonly Objective[] = [{ since: -Infinity, maxLoss: 0 }],
+): RowParts {
   const { period } = facts;
   const usable = [node.before ?? [], node.inPeriod].flat().filter(({ status }) => status !== 'violated');
   // The objective applies whenever backups were on, whatever their interval was.
-  const limits = ((await readObjectives(facts, node)) ?? [{ since: -Infinity, maxLoss: 0 }])
+  const limits = schedules
     .map(({ since, maxLoss }) => ({ since, maxLoss: maxLoss === null ? null : limitSeconds * 1000 }))
     .filter(({ maxLoss }, index, all) => maxLoss !== all[index - 1]?.maxLoss);
   const { worst, gaps } = measureLoss(usable, limits, period);

@@ -1,4 +1,6 @@
 import { describe, expect, jest, test } from '@jest/globals';
+import { parseConfigForCdkDeploy } from '#config/for-deployment.ts';
+import { getReportPolicy } from '#config/reports/report-policy.ts';
 import { toCanonicalBytes } from '#core/canonical.ts';
 import { Report } from '#core/reports/report.ts';
 import type { Artifact, Captured } from '#core/sets/receipts.ts';
@@ -205,6 +207,39 @@ describe('the RPO', () => {
     const writer = { ...fixture.registry, trust, signer: fixture.keys.signer };
     await updateRecordedSchedule(writer, 'toy-1', () => ({ ...schedule, enabled: false }));
     expect(findRow(await fixture.report(), 'rpo')).toMatchObject({ gaps: [{ kind: 'exceeded' }, { kind: 'off' }] });
+  });
+
+  test.each([
+    ['off', { enabled: false, everySeconds: 4 * 3600 }, 'unknown'],
+    ['daily', { enabled: true, everySeconds: 86_400 }, 'not-met'],
+  ])('a machine’s record that its schedule was %s excuses no missed backup', async (_, recorded, ofDataLoss) => {
+    const fixture = await createReportFixture();
+    await fixture.backUp([0, 4, 8]);
+    fixture.setHour(9);
+    const trust = await resolveTrustedKeys(fixture.vault, [fixture.keys.publicKey]);
+    const writer = { ...fixture.registry, trust, signer: fixture.keys.signer };
+    await updateRecordedSchedule(writer, 'toy-1', () => toRecordedSchedule({ ...recorded, timeZone: 'UTC' }));
+
+    const assess = async (more: object) => {
+      const nodes = [{ ...SET_NODE, objectives: { dataLoss: 6 * 3600 }, ...more }];
+      const report = await fixture.report({ policy: { ...POLICY, nodes } });
+      return [findRow(report, 'rpo')?.result, findRow(report, 'objectives')?.result];
+    };
+    expect((await assess({}))[0]).toBe('met');
+    expect(await assess({ hasMachine: true })).toEqual(['unknown', ofDataLoss]);
+  });
+
+  test('the report is told which nodes have a machine', () => {
+    const node = {
+      name: 'shop',
+      protocol: 'canton',
+      components: { participant: { postgres: { url: { env: 'DB' } } } },
+    };
+    const nodes = [node, { ...node, name: 'cafe', machine: { role: 'cafe' } }];
+    const document = { network: 'acme', aws: { account: '111111111111', region: 'eu-central-1' }, nodes };
+    const policy = getReportPolicy(parseConfigForCdkDeploy('ledgerhold.yaml', JSON.stringify(document)));
+
+    expect(policy.nodes.map(({ hasMachine }) => hasMachine)).toEqual([undefined, true]);
   });
 
   test('without a config, the compliance report cannot say whether the data loss limit (RPO) was met', async () => {
