@@ -1,5 +1,7 @@
 import { expect, jest, test } from '@jest/globals';
-import { VaultUnavailable } from '#core/vault.ts';
+import * as fc from 'fast-check';
+import { type Vault, VaultUnavailable } from '#core/vault.ts';
+import { forwardVault } from '#vault/access/forward.ts';
 import { createListingCache, readInOnePass } from '#vault/access/listing-cache.ts';
 import { CountingVault } from '../../fakes/counting-vault.ts';
 
@@ -64,4 +66,48 @@ test('a listing of the read register that fails only in the next pass is repeate
   });
 
   expect(await runPass(listRegister)).toHaveLength(1);
+});
+
+test('whichever listings fail midway, a pass gives the vault’s own answers or the failure', async () => {
+  const folder = fc.constantFrom('holds/a/', 'holds/b/', 'holds/c/', 'sets/a/manifests/', 'sets/a/runs/slot/1/');
+  const name = fc.integer({ min: 1, max: 4 }).map((n) => `0000000${n}.json`);
+  const read = fc.record({
+    folder,
+    name,
+    after: fc.oneof(name, fc.constantFrom('', '00000000.json')),
+    expected: fc.constantFrom(1, 2, undefined),
+    kind: fc.constantFrom('list', 'stat', 'get'),
+  });
+  const keys = fc.array(fc.tuple(folder, name), { size: 'medium' });
+  const failures = fc.array(fc.option(fc.nat(2)));
+
+  await fc.assert(
+    fc.asyncProperty(keys, fc.array(read, { size: 'medium' }), failures, async (stored, reads, failsAfter) => {
+      const vault = new CountingVault();
+      for (const parts of stored) vault.overwrite(parts.join(''), Buffer.from(parts.join('')));
+
+      const ask = async (from: Vault, { folder, name, after, expected, kind }: (typeof reads)[number]) =>
+        kind === 'list'
+          ? Array.fromAsync(from.list(folder, after && folder + after, expected))
+          : from[kind](folder + name);
+      const wanted = await Promise.all(reads.map((each) => ask(vault, each)));
+
+      const remaining = [...failsAfter];
+      const failing = forwardVault(vault);
+      async function* list(prefix: string, after?: string) {
+        const count = remaining.shift() ?? undefined;
+        yield* (await Array.fromAsync(vault.list(prefix, after))).slice(0, count);
+        if (count !== undefined) throw new VaultUnavailable('no answer', 'Wait.');
+      }
+
+      const answers = await readInOnePass({ ...failing, list }, (view) =>
+        Promise.allSettled(reads.map((each) => ask(view, each))),
+      );
+      for (const [index, answer] of answers.entries()) {
+        if (answer.status === 'rejected') expect(answer.reason).toBeInstanceOf(VaultUnavailable);
+        else expect(answer.value).toEqual(wanted[index]);
+      }
+    }),
+    { numRuns: 50 },
+  );
 });
