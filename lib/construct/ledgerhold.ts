@@ -154,6 +154,7 @@ export class Ledgerhold extends Construct implements IConnectable {
     const grants = {
       ecs: buildEcsPermissions(this, parsed.restoreTokens(parsed.config.nodes)),
       hasEks: hasEksNode(parsed.config.nodes),
+      hasMachines: parsed.config.nodes.some(isMachineNode),
       hasWorkflow: parsed.config.aws?.recoveryWorkflow === true,
       logins: logins.union(new Set(machines.flatMap((each) => each.secrets))),
       databases: listGrantedDatabases(parsed.restoreTokens(getCaptureSources(parsed.config)), databases),

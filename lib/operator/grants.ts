@@ -45,7 +45,7 @@ import {
   listSharedOldPatterns,
   shortenToPrefixes,
 } from './fleet-grants.ts';
-import { listMonitoringPermissions } from './monitoring.ts';
+import { buildAlarmsPermission, listMonitoringPermissions } from './monitoring.ts';
 import {
   estimateCharacters,
   findMembers,
@@ -85,6 +85,8 @@ export interface GrantContext {
   readonly hasWorkflow?: boolean;
   /** A node has a function that stops and starts it on EKS. */
   readonly hasEks?: boolean;
+  /** A node has a machine, whose alarm `status` reads. */
+  readonly hasMachines?: boolean;
   /** The grantee is that workflow, which never starts a thaw. */
   readonly isUnattended?: boolean;
   /** The constructs whose logs a person who restores may read. */
@@ -116,7 +118,8 @@ export function grantOperator(given: IGrantable, storage: Storage, level: Level,
   const probes: Permission[] = included.includes('backup')
     ? []
     : [[['lambda:InvokeFunction'], listProbeArnPatterns(storage)]];
-  const fixed = [...included.flatMap((each) => permissions[each]), ...probes];
+  const alarms = context.hasMachines === true ? [buildAlarmsPermission(storage)] : [];
+  const fixed = [...included.flatMap((each) => permissions[each]), ...probes, ...alarms];
   return [
     ...addPermissions(grantee, storage, fixed),
     ...(level === 'restore' ? grantDatabases(given, grantee, storage, context, measure(storage, fixed)) : []),

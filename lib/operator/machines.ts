@@ -55,7 +55,7 @@ function grantMachine(storage: Storage, access: RoleAccess, context: GrantContex
   const { role, nodes, secretArns, secretKeys } = access;
   const { network, bucket, bucketKey, envelopeKey, signingKey, lock } = storage;
   const policy = new Policy(storage, `Machine-${role.node.addr}`, { roles: [role] });
-  grantOperator(policy, storage, 'read', context);
+  grantOperator(policy, storage, 'read', { ...context, hasMachines: true });
 
   const objects = nodes.flatMap(listOwnPatterns).map((key) => bucket.arnForObjects(`${network}/${key}`));
   // The day more is for a clock that is ahead.

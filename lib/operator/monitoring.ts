@@ -9,6 +9,11 @@ import type { Permission } from './restore-grants.ts';
 /** More could outgrow a policy. The first has the logs of the watchdog and of the recovery workflow. */
 const MAX_LOG_PATTERNS = 10;
 
+export const buildAlarmsPermission = (storage: Storage): Permission => [
+  ['cloudwatch:DescribeAlarms'],
+  [formatArn(storage, 'cloudwatch', `alarm:${getNamePrefix(storage.network)}*`)],
+];
+
 /** The dashboard and the logs to which alarms and failed recoveries refer. `parts`: our constructs, in any stack. */
 export function listMonitoringPermissions(storage: Storage, parts: readonly IConstruct[]): Permission[] {
   if (parts.length === 0) return [];
@@ -17,7 +22,7 @@ export function listMonitoringPermissions(storage: Storage, parts: readonly ICon
   const reading = ['StartQuery', 'GetQueryResults', 'FilterLogEvents', 'GetLogEvents', 'DescribeLogStreams'];
   return [
     [['cloudwatch:GetDashboard'], [dashboard]],
-    [['cloudwatch:DescribeAlarms'], [formatArn(storage, 'cloudwatch', `alarm:${getNamePrefix(storage.network)}*`)]],
+    buildAlarmsPermission(storage),
     // These have no narrower resource.
     [['cloudwatch:GetMetricData', 'logs:DescribeLogGroups'], ['*']],
     [reading.map((action) => `logs:${action}`), parts.flatMap(listLogPatterns).slice(0, MAX_LOG_PATTERNS)],

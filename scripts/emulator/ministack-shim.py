@@ -163,6 +163,8 @@ def resource_or_snapshot(service, method, path, headers, body, query, region, ac
         return iam_actions._query_param(query, "PolicySourceArn") or arn
     if service == "monitoring" and b'"DashboardName"' in body:
         return f"arn:aws:cloudwatch::{account}:dashboard/{json.loads(body)['DashboardName']}"
+    if service == "monitoring" and b'"AlarmNames"' in body:
+        return f"arn:aws:cloudwatch:{region}:{account}:alarm:{json.loads(body)['AlarmNames'][0]}"
     return rds_access.list_resources(query, region, account) if service == "rds" else arn
 
 

@@ -6,6 +6,7 @@ import { withConnectionTimeout } from './request-handler.ts';
 /** Our calls whose IAM action has another name. */
 const ACTIONS: Readonly<Record<string, string>> = {
   'lambda:Invoke': 'lambda:InvokeFunction',
+  'monitoring:DescribeAlarms': 'cloudwatch:DescribeAlarms',
   'monitoring:GetDashboard': 'cloudwatch:GetDashboard',
   's3:CompleteMultipartUpload': 's3:PutObject',
   's3:CopyObject': 's3:PutObject',

@@ -1,6 +1,11 @@
-import { CloudWatchClient, PutMetricDataCommand } from '@aws-sdk/client-cloudwatch';
+import {
+  CloudWatchClient,
+  DescribeAlarmsCommand,
+  PutMetricDataCommand,
+  type StateValue,
+} from '@aws-sdk/client-cloudwatch';
 import { type GaugeName, getMachineNamespace } from '#core/alarms/gauges.ts';
-import type { LedgerholdError } from '#core/errors.ts';
+import { defineError, type LedgerholdError } from '#core/errors.ts';
 import { createAwsClient } from '../clients/create-client.ts';
 import { buildClientOptions } from '../clients/request-handler.ts';
 import { callAws } from '../clients/translate-error.ts';
@@ -29,4 +34,19 @@ export async function publishMachineMetrics(
   const client = createAwsClient(CloudWatchClient, buildClientOptions(region));
   const send = () => client.send(command, { abortSignal: AbortSignal.timeout(TIMEOUT_MS) });
   await callAws({ toError }, send).finally(() => client.destroy());
+}
+
+export const AlarmUnknown = defineError('AlarmUnknown', 'external');
+
+/** Resolves to undefined if there is no such alarm. Rejects with `AlarmUnknown`. */
+export async function fetchAlarmState(region: string | undefined, name: string): Promise<StateValue | undefined> {
+  const toError = ({ reason }: { readonly reason: string }) =>
+    new AlarmUnknown(`CloudWatch does not say whether ${name} is raised: ${reason}`, 'Run again.');
+
+  const client = createAwsClient(CloudWatchClient, buildClientOptions(region));
+  const command = new DescribeAlarmsCommand({ AlarmNames: [name] });
+  const send = () => client.send(command, { abortSignal: AbortSignal.timeout(TIMEOUT_MS) });
+  const { MetricAlarms = [] } = await callAws({ toError }, send).finally(() => client.destroy());
+
+  return MetricAlarms[0]?.StateValue;
 }

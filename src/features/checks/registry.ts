@@ -3,6 +3,7 @@ import type { AnyNode } from '#config/nodes.ts';
 import { isChainNode, isSetNode } from '#config/order.ts';
 import { listHistoryComponents } from '#config/retention/history.ts';
 import type { Config } from '#config/schema.ts';
+import { isMachineNode } from '#config/sections/machines.ts';
 import { omitArchives } from '#config/sets/archives.ts';
 import { type CheckInfo, createFirstOccurrenceFilter, toOkFinding, toSkippedFinding } from '#core/checks/results.ts';
 import { getErrorMessage } from '#core/errors.ts';
@@ -23,6 +24,7 @@ import { awsConfigCheck } from './aws/aws-config.ts';
 import { bucketCheck } from './aws/bucket.ts';
 import { drillsCheck } from './aws/drills.ts';
 import { lambdaConcurrencyCheck } from './aws/lambda-concurrency.ts';
+import { machineReportsCheck } from './aws/machine-reports.ts';
 import { missingProbeCheck } from './aws/no-probe.ts';
 import { rdsCheck } from './aws/rds.ts';
 import { rdsTiesCheck } from './aws/rds-ties.ts';
@@ -133,6 +135,7 @@ export const CHECKS: readonly (ListedCheck | Omit<ListedCheck, keyof LedgerCheck
   },
   { ...archivesCheck, needs: 'node', appliesTo: hasNode(hasArchive) },
   { ...missingProbeCheck, needs: 'config', appliesTo: hasNode(hasRds) },
+  { ...machineReportsCheck, needs: 'aws', alarm: 'MACHINE_SILENT', forEach: isMachineNode },
   { ...snapshotQuotaCheck, needs: 'aws', appliesTo: hasNode(hasRds) },
   { ...lambdaConcurrencyCheck, needs: 'probe', appliesTo: ({ aws }) => aws !== undefined },
   { ...vpcCheck, needs: 'probe', appliesTo: (config) => listConfiguredVpcs(config).length > 0 },

@@ -36,6 +36,7 @@ const CHECKS_COVERED_BY_PLAN = [
   'restorable',
   'last-run',
   'schedule',
+  'machine-reports',
   'backup-identities',
   'old-nodes',
   'members',

@@ -135,7 +135,7 @@ describeWithPostgres('every command that reports checks shows the fault, or list
       expectReported(await assessBeforeRestore(await site.load(), {}), row, ['vault', 'config', 'aws']);
       await expectInConsole(site, row);
       await expectInWatchdog(site, row);
-      await expectInServe(site, row);
+      if (row.isAboutServe !== true) await expectInServe(site, row);
       printed.push(await expectInDoctor(site, row));
       for (const secret of [site.password, validator.server.password, validator.client.clientSecret])
         expect(printed.join('')).not.toContain(secret);

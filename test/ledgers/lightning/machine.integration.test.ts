@@ -2,11 +2,12 @@ import { randomUUID } from 'node:crypto';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { CloudWatchClient, PutMetricDataCommand } from '@aws-sdk/client-cloudwatch';
+import { CloudWatchClient, DescribeAlarmsCommand, PutMetricDataCommand } from '@aws-sdk/client-cloudwatch';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import { App, Stack } from 'aws-cdk-lib';
 import { AccountRootPrincipal, type IRole, Role } from 'aws-cdk-lib/aws-iam';
 import { mockClient } from 'aws-sdk-client-mock';
+import { Assessment } from '#core/checks/findings.ts';
 import { generateAgeIdentity } from '#io/crypto/age.ts';
 import { Ledgerhold, type LedgerholdProps } from '#lib/cdk.ts';
 import { UNBUNDLED } from '#lib/steps/step-lambda.ts';
@@ -63,6 +64,14 @@ const listObjects = () => deployment.aws.buckets.getStore(findResource('Storage/
 const listLockedKeys = () =>
   deployment.aws.needs.filter(({ action }) => action === 's3:PutObjectRetention').map(({ resource }) => resource);
 
+/** Answers for the alarms that the stack has. */
+const answerAlarms = (raised?: string) =>
+  cloudWatch.on(DescribeAlarmsCommand).callsFake(({ AlarmNames: [name] }) => ({
+    MetricAlarms: deployment.resources
+      .filter(({ properties }) => properties['AlarmName'] === name)
+      .map(() => ({ StateValue: name === raised ? 'ALARM' : 'OK' })),
+  }));
+
 async function serveOnce() {
   const before = new Set(listObjects().keys());
   using _pauses = skipPauses();
@@ -78,6 +87,7 @@ beforeAll(async () => {
   rmSync(world.path('config'));
   await world.start();
   cloudWatch.on(PutMetricDataCommand).resolves({});
+  answerAlarms();
 
   const { recipient } = await generateAgeIdentity();
   const secondVault = { bucket: 'acme-second', account: '222222222222', region: 'eu-west-1' };
@@ -175,6 +185,27 @@ test('`status` elsewhere shows both nodes, and does not look for their folders',
   // Only the machine of shop has run.
   expect(stdout).toMatch(/cafe: no scheduler/);
   expect(stdout).not.toMatch(/shop[^\n]*: no scheduler/);
+});
+
+test('`status` shows a silent machine before its next backup is due, and says if CloudWatch does not answer', async () => {
+  const check = async () => {
+    const { findings, notChecked } = Assessment.parse(
+      (await runAs('on-call', 'status', '--json')).json()['assessment'],
+    );
+    return [findings, notChecked].map((all) => all.filter(({ id }) => id === 'machine-reports'));
+  };
+  using _reset = { [Symbol.dispose]: () => void answerAlarms() };
+  const name = 'ledgerhold-acme_shop_MACHINE_SILENT';
+
+  answerAlarms(name);
+  expect(await check()).toMatchObject([[{ subject: 'shop', alarm: 'MACHINE_SILENT', level: 'page' }], []]);
+
+  cloudWatch.on(DescribeAlarmsCommand).rejects({ name: 'InternalServiceError', message: 'down' });
+  expect(await check()).toMatchObject([[], Array(2).fill({ problem: 'AlarmUnknown', hasFailed: true })]);
+
+  const resource = `arn:aws:cloudwatch:eu-central-1:111111111111:alarm:${name}`;
+  const needs = ROLES.map((role) => ({ role, action: 'cloudwatch:DescribeAlarms', resource }));
+  expect(await listDenials(deployment.resources, needs)).toEqual([]);
 });
 
 test('the role that restores decrypts the backup and takes the next; the stack then copies, prunes, watches and reports', async () => {

@@ -16,6 +16,7 @@ import { findNewestManifest } from '#vault/sets/newest.ts';
 import { startFaultyS3 } from '../../fakes/aws/faulty-s3.ts';
 import { FAKE_VPC, serveFakeVpc } from '../../fakes/aws/vpc.ts';
 import { startFakeEthereumNode } from '../../fakes/chain/ethereum-node.ts';
+import { serveAwsJson } from '../aws-json.ts';
 import { buildQbftSeal, buildToyChain, type ToyChain } from '../chain/toy-chain.ts';
 import { buildBranch, extendChain } from '../chain/toy-network.ts';
 import { importFromLedgers } from '../from-ledgers.ts';
@@ -42,6 +43,8 @@ export interface Fault {
   readonly isOnlyLogged?: boolean;
   /** Why `serve` does not start. */
   readonly refusal?: RegExp;
+  /** The fault is that `serve` does not run. */
+  readonly isAboutServe?: boolean;
   /** The node has no backup yet, so it needs attention without an alarm. */
   readonly isFirstDay?: boolean;
   /** The fault keeps a check from reading, so `status --check` has no answer. */
@@ -459,6 +462,19 @@ export const FAULTS: Readonly<Record<string, Fault>> = {
     alarm: 'SNAPSHOT_QUOTA',
     gauge: ['SnapshotQuotaUsed', 99],
     refusal: ON_AWS,
+  },
+  'machine-reports': {
+    cause: afterUsers(async (site, { node }) => {
+      const Arn = '<Arn>arn:aws:sts::111111111111:assumed-role/on-call/ada</Arn>';
+      const caller = `<GetCallerIdentityResponse><GetCallerIdentityResult>${Arn}</GetCallerIdentityResult></GetCallerIdentityResponse>`;
+      process.env['AWS_ENDPOINT_URL_STS'] = site.keep(await serve((_, response) => void response.end(caller))).origin;
+      const DescribeAlarms = () => ({ MetricAlarms: [{ StateValue: 'ALARM' }] });
+      process.env['AWS_ENDPOINT_URL_CLOUDWATCH'] = site.keep(await serveAwsJson({ DescribeAlarms })).origin;
+      await site.configure({ aws: `{ ${AWS_ACCOUNT} }`, nodes: `[${addKeys(node, 'machine: { role: shop }')}]` });
+    }),
+    message: /the machine of users has not reported/,
+    alarm: 'MACHINE_SILENT',
+    isAboutServe: true,
   },
   'lambda-concurrency': {
     cause: async (site) => {
