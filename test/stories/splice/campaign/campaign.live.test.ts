@@ -6,23 +6,23 @@ import { assertNothingDenied } from '#scripts/demo-aws/check-permissions.ts';
 import { describeWithEmulator } from '#test/support/emulators/emulator.ts';
 import { createSeriesRandom } from '../../campaign/moments.ts';
 import { OPERATOR_USER } from './config.ts';
-import { createConsole } from './console.ts';
 import {
   BOTH,
   goBackInTime,
   loseAllButIdentities,
   loseInstances,
   loseLateDar,
+  loseNothingWithLogs,
   loseTables,
   restoreAfterPruningWindow,
   takeAppBackInTime,
 } from './disasters.ts';
 import { runSpliceRecover } from './onboard-again.ts';
-import { deployAccount, onboardUsers, onboardValidator, type Site } from './site.ts';
+import { deployAccount, openRdsSite, type RdsSite } from './rds-site.ts';
 import { startSuperValidator } from './super-validator.ts';
 import { isAppReady } from './wallet-api.ts';
 
-/** The `bin/canton` of Canton 3.5, and the `bin/splice-node` of Splice 0.7 with its `dars`. The nodes use the ports 10301 to 10313. */
+/** The `bin/canton` of Canton 3.8, and the `bin/splice-node` of Splice 0.11 with its `dars`. The nodes use the ports 10301 to 10313. */
 const { LEDGERHOLD_CANTON: canton, LEDGERHOLD_SPLICE_NODE: splice } = process.env;
 
 // The first start of the four processes, or a round on a busy machine.
@@ -34,19 +34,18 @@ jest.setTimeout(40 * 60_000);
     describeWithEmulator('ministack', 'on two RDS instances, with IAM enforced', (python) => {
       const stack = new AsyncDisposableStack();
       const random = createSeriesRandom('splice');
-      let site: Site;
+      let site: RdsSite;
 
       beforeAll(async () => {
         const programs = { canton: canton ?? '', splice: splice ?? '' };
         const folder = await mkdtemp(join(tmpdir(), 'ledgerhold-splice-'));
         stack.defer(() => rm(folder, { recursive: true, force: true }));
 
-        const [example] = await Promise.all([
+        const [example, witness] = await Promise.all([
           deployAccount(python, stack),
           startSuperValidator(programs, folder).then((started) => stack.use(started)),
         ]);
-        const validator = await onboardValidator(example, programs, folder, stack);
-        site = { example, validator, console: createConsole(programs, folder), ...(await onboardUsers()) };
+        site = await openRdsSite(example, witness, programs, folder, stack);
       });
       afterAll(() => stack.disposeAsync());
 
@@ -61,6 +60,7 @@ jest.setTimeout(40 * 60_000);
       test.each(BOTH)('from snapshots, after the loss of only the database of the %s', (component) =>
         loseTables(site, random, [component]),
       );
+      test('from the transaction logs, by the default plan', () => loseNothingWithLogs(site, random));
       test('to a point in time', () => goBackInTime(site, random));
       test('only its app to a point in time', () => takeAppBackInTime(site, random));
       test('from a backup that is older than the pruning window', () => restoreAfterPruningWindow(site, random));

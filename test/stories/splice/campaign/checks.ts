@@ -1,23 +1,23 @@
 import { expect } from '@jest/globals';
 import { pollUntilDefined } from '#test/support/processes.ts';
 import { runDuring } from '../../campaign/moments.ts';
-import { queryInstance } from '../../campaign/rds/instances.ts';
-import type { Site } from './site.ts';
+import { waitForMatchingCommitments } from '../../canton/campaign/commitments.ts';
+import { queryDatabase, type Site } from './site.ts';
 import { readHoldings } from './super-validator.ts';
 import { readBalance } from './wallet-api.ts';
 
 const POLL_MS = 1000;
 
-async function readLedgerEnd({ example }: Site): Promise<bigint> {
+async function readLedgerEnd(site: Site): Promise<bigint> {
   const sql = 'SELECT coalesce(ledger_end, 0) AS end FROM participant.lapi_parameters';
-  const [row] = await queryInstance<{ end: string }>(example, 'participant', sql);
+  const [row] = await queryDatabase<{ end: string }>(site, 'participant', sql);
   return BigInt(row?.end ?? 0);
 }
 
 /** The offset of the store that has read furthest. */
-async function readAppOffset({ example }: Site): Promise<bigint> {
+async function readAppOffset(site: Site): Promise<bigint> {
   const sql = 'SELECT max(last_ingested_offset) AS hex FROM validator.store_last_ingested_offsets';
-  const [row] = await queryInstance<{ hex: string | null }>(example, 'app', sql);
+  const [row] = await queryDatabase<{ hex: string | null }>(site, 'app', sql);
   return BigInt(`0x${row?.hex ?? 0}`);
 }
 
@@ -30,6 +30,12 @@ export async function expectAppToKeepUp(site: Site): Promise<void> {
     () => pollUntilDefined(findReached, `the app at offset ${ledgerEnd}`, POLL_MS),
   );
 }
+
+/** Each of the two participants has the other's commitment for a period that ends after now. */
+export const expectMatchingCommitments = (site: Site): Promise<void> =>
+  waitForMatchingCommitments([() => site.connect('participant'), () => site.witness.connect()], () =>
+    site.client.pay('transfer'),
+  );
 
 /** Rewards change the operator's balance, and Scan lags a little, so the two are compared until they agree. */
 export async function expectBalancesOfScan({ users }: Site): Promise<void> {

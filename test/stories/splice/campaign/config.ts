@@ -13,6 +13,7 @@ const PORTS = {
   mediatorAdmin: 10305,
   scan: 10306,
   sv: 10307,
+  orderer: 10308,
   ledger: 10311,
   admin: 10312,
   validator: 10313,
@@ -47,6 +48,16 @@ const at = (port: number) => ({ address: '127.0.0.1', port });
 
 const AUTH = { algorithm: 'hs-256-unsafe', audience: AUDIENCE, secret: 'unsafe' };
 const MANUAL_IDENTITY = { 'generate-topology-transactions-and-keys': false, identity: { type: 'manual' } };
+const buildIdentity = (name: string) => ({ identity: { type: 'auto', identifier: { type: 'explicit', name } } });
+const BFT_NETWORK = {
+  'server-endpoint': {
+    ...at(PORTS.orderer),
+    'external-address': '127.0.0.1',
+    'external-port': PORTS.orderer,
+    'external-tls-config': { enabled: false },
+  },
+  'peer-endpoints': [],
+};
 const GLOBAL_DOMAIN = { global: { alias: 'global' } };
 
 /** By default, a node looks for work every 30 seconds, which would be most of its first start. */
@@ -62,11 +73,19 @@ const INSTANCE_NAMES = {
 };
 
 /** JSON is valid HOCON. */
-const formatConfig = (nodes: object): string =>
+const formatConfig = (nodes: object, canRepair = false): string =>
   JSON.stringify({
     canton: {
-      features: { 'enable-preview-commands': true, 'enable-testing-commands': true },
-      parameters: { 'non-standard-config': true, 'startup-memory-check-config': { 'reporting-level': 'ignore' } },
+      features: {
+        'enable-preview-commands': true,
+        'enable-testing-commands': true,
+        'enable-repair-commands': canRepair,
+      },
+      parameters: {
+        'non-standard-config': true,
+        'enable-key-download': true,
+        'startup-memory-check-config': { 'reporting-level': 'ignore' },
+      },
       ...nodes,
     },
   });
@@ -87,8 +106,14 @@ const buildStorage = ({ port, name, user, password }: Database, schema: string) 
   parameters: { 'max-connections': 8, 'migrate-and-start': true },
 });
 
-const buildParticipant = (database: Database, ledgerPort: number, adminPort: number, connectsAtStart = true) => ({
-  init: { ...MANUAL_IDENTITY, 'ledger-api': { 'max-deduplication-duration': '30s' } },
+const buildParticipant = (
+  database: Database,
+  init: object,
+  ledgerPort: number,
+  adminPort: number,
+  connectsAtStart = true,
+) => ({
+  init: { ...init, 'ledger-api': { 'max-deduplication-duration': '30s' } },
   storage: buildStorage(database, 'participant'),
   'admin-api': at(adminPort),
   'ledger-api': {
@@ -103,33 +128,40 @@ const buildParticipant = (database: Database, ledgerPort: number, adminPort: num
 });
 
 const buildParticipantClient = (ledgerPort: number, adminPort: number) => ({
-  'admin-api': at(adminPort),
+  'admin-api': { 'client-config': at(adminPort), 'auth-config': { type: 'none' } },
   'ledger-api': {
     'client-config': at(ledgerPort),
     'auth-config': { type: 'self-signed', user: ADMIN_USER, audience: AUDIENCE, secret: 'unsafe' },
   },
 });
 
+/** Scan exports a party's contracts through the repair service. */
 export const formatSuperValidatorCanton = (locate: (name: string) => Database): string =>
-  formatConfig({
-    participants: { sv: buildParticipant(locate('participant'), PORTS.svLedger, PORTS.svAdmin) },
-    sequencers: {
-      sequencer: {
-        init: MANUAL_IDENTITY,
-        storage: buildStorage(locate('sequencer'), 'sequencer'),
-        'public-api': at(PORTS.sequencerPublic),
-        'admin-api': at(PORTS.sequencerAdmin),
-        sequencer: { type: 'reference', config: { storage: buildStorage(locate('sequencer'), 'sequencer_driver') } },
+  formatConfig(
+    {
+      participants: { sv: buildParticipant(locate('participant'), buildIdentity('sv'), PORTS.svLedger, PORTS.svAdmin) },
+      sequencers: {
+        sequencer: {
+          init: MANUAL_IDENTITY,
+          storage: buildStorage(locate('sequencer'), 'sequencer'),
+          'public-api': at(PORTS.sequencerPublic),
+          'admin-api': at(PORTS.sequencerAdmin),
+          sequencer: {
+            type: 'BFT',
+            config: { storage: buildStorage(locate('sequencer'), 'sequencer'), 'initial-network': BFT_NETWORK },
+          },
+        },
+      },
+      mediators: {
+        mediator: {
+          init: MANUAL_IDENTITY,
+          storage: buildStorage(locate('mediator'), 'mediator'),
+          'admin-api': at(PORTS.mediatorAdmin),
+        },
       },
     },
-    mediators: {
-      mediator: {
-        init: MANUAL_IDENTITY,
-        storage: buildStorage(locate('mediator'), 'mediator'),
-        'admin-api': at(PORTS.mediatorAdmin),
-      },
-    },
-  });
+    true,
+  );
 
 export function formatSuperValidatorApps(locate: (name: string) => Database): string {
   const common = {
@@ -173,16 +205,20 @@ export function formatSuperValidatorApps(locate: (name: string) => Database): st
       // The validator buys no traffic.
       'initial-synchronizer-fees-config': { 'base-rate-burst-amount': 1_000_000_000 },
     },
+    'onboarding-snapshots': { directory: 'snapshots' },
     'contact-point': '',
     'canton-identifier-config': { participant: 'sv', sequencer: 'sv', mediator: 'sv' },
   };
   return formatConfig({ 'scan-apps': { scan }, 'sv-apps': { sv } });
 }
 
-export const formatParticipant = (database: Database, connectsAtStart: boolean): string =>
-  formatConfig({
-    participants: { participant: buildParticipant(database, PORTS.ledger, PORTS.admin, connectsAtStart) },
-  });
+/** With a file of identities, the participant creates none of its own, and has the repair service. */
+export function formatParticipant(database: Database, settings: AppSettings, connectsAtStart: boolean): string {
+  const isReplacement = settings.identitiesFile !== undefined;
+  const init = isReplacement ? MANUAL_IDENTITY : buildIdentity(settings.participantName);
+  const participant = buildParticipant(database, init, PORTS.ledger, PORTS.admin, connectsAtStart);
+  return formatConfig({ participants: { participant } }, isReplacement);
+}
 
 export const formatConsole = (token: string): string =>
   formatConfig({

@@ -4,7 +4,7 @@ import { waitFor } from '#scripts/emulator/poll.ts';
 import { createSupervisor } from '../../canton/supervisor.ts';
 import { AUDIENCE } from './config.ts';
 
-/** The `bin/canton` of Canton 3.5, and the `bin/splice-node` of Splice. */
+/** The `bin/canton` of Canton 3.8, and the `bin/splice-node` of Splice. */
 export interface Programs {
   readonly canton: string;
   readonly splice: string;

@@ -6,13 +6,13 @@ import type { SeededRandom } from '#test/support/seeded-random.ts';
 import { backUpAtRandomMoment } from '../../campaign/moments.ts';
 import { deleteInstance, queryInstance, waitUntilLogged } from '../../campaign/rds/instances.ts';
 import type { Backup } from '../../campaign/rounds.ts';
-import { backUp, backUpUnderPayments } from './backups.ts';
 import { NODE } from './deployment.ts';
 import { addDar, addDarAgain, countDarContracts } from './late-dar.ts';
 import { onboardAgain } from './onboard-again.ts';
+import type { RdsSite } from './rds-site.ts';
 import { restoreDatabases } from './restore.ts';
 import { dropTables, expectToSurvive } from './rounds.ts';
-import type { Site } from './site.ts';
+import { backUpUnderPayments } from './site.ts';
 
 export const BOTH: readonly Component[] = ['participant', 'app'];
 
@@ -21,9 +21,9 @@ const PRUNING_SECONDS = 60;
 
 const selectSet = ({ set }: Backup) => ({ set: set.replace(/^.*\//, '') });
 
-const restoreBackup = (site: Site, backup: Backup) => restoreDatabases(site, selectSet(backup));
+const restoreBackup = (site: RdsSite, backup: Backup) => restoreDatabases(site, selectSet(backup));
 
-export async function loseTables(site: Site, random: SeededRandom, components: readonly Component[]): Promise<void> {
+export async function loseTables(site: RdsSite, random: SeededRandom, components: readonly Component[]): Promise<void> {
   const backup = await backUpUnderPayments(site, random);
   await expectToSurvive(site, backup, {
     name: `tables of ${components.join(' and ')}`,
@@ -33,7 +33,7 @@ export async function loseTables(site: Site, random: SeededRandom, components: r
 }
 
 /** The participant replays a contract of a package that its backup lacks. */
-export async function loseLateDar(site: Site, random: SeededRandom): Promise<void> {
+export async function loseLateDar(site: RdsSite, random: SeededRandom): Promise<void> {
   const backup = await backUpUnderPayments(site, random);
   await addDar(site);
 
@@ -45,7 +45,7 @@ export async function loseLateDar(site: Site, random: SeededRandom): Promise<voi
   expect(await countDarContracts(site)).toBe(1);
 }
 
-export async function loseInstances(site: Site, random: SeededRandom): Promise<void> {
+export async function loseInstances(site: RdsSite, random: SeededRandom): Promise<void> {
   const backup = await backUpUnderPayments(site, random);
   await expectToSurvive(site, backup, {
     name: 'both instances',
@@ -54,7 +54,20 @@ export async function loseInstances(site: Site, random: SeededRandom): Promise<v
   });
 }
 
-export async function goBackInTime(site: Site, random: SeededRandom): Promise<void> {
+/** The default plan uses the logs, so it also brings back what the backup lacks. */
+export async function loseNothingWithLogs(site: RdsSite, random: SeededRandom): Promise<void> {
+  const { wallets } = await expectToSurvive(site, await backUpUnderPayments(site, random), {
+    name: 'from the logs, by the default plan',
+    async destroy() {
+      const stoppedAt = new Date();
+      for (const component of BOTH) await waitUntilLogged(site.example, component, stoppedAt);
+    },
+    recover: () => restoreDatabases(site, {}),
+  });
+  expect(wallets ?? []).toEqual([]);
+}
+
+export async function goBackInTime(site: RdsSite, random: SeededRandom): Promise<void> {
   const backup = await backUpUnderPayments(site, random);
   const at = await backUpAtRandomMoment(
     async () => new Date(),
@@ -73,7 +86,7 @@ export async function goBackInTime(site: Site, random: SeededRandom): Promise<vo
 }
 
 /** The participant keeps its database, and the app reads again what it has lost. */
-export async function takeAppBackInTime(site: Site, random: SeededRandom): Promise<void> {
+export async function takeAppBackInTime(site: RdsSite, random: SeededRandom): Promise<void> {
   const backup = await backUpUnderPayments(site, random);
   const at = new Date();
 
@@ -87,7 +100,7 @@ export async function takeAppBackInTime(site: Site, random: SeededRandom): Promi
   });
 }
 
-async function readPrunedOffset({ example }: Site): Promise<bigint> {
+async function readPrunedOffset({ example }: RdsSite): Promise<bigint> {
   const sql = 'SELECT coalesce(participant_pruned_up_to_inclusive, 0) AS pruned FROM participant.lapi_parameters';
   const [row] = await queryInstance<{ pruned: string }>(example, 'participant', sql);
   return BigInt(row?.pruned ?? 0);
@@ -97,7 +110,7 @@ async function readPrunedOffset({ example }: Site): Promise<bigint> {
  * The participant prunes for real, and the backup is restored when it is older than the window. A pruned participant
  * refuses a longer deduplication period, so no later round can repeat a request safely.
  */
-export async function restoreAfterPruningWindow(site: Site, random: SeededRandom): Promise<void> {
+export async function restoreAfterPruningWindow(site: RdsSite, random: SeededRandom): Promise<void> {
   await site.validator.restartApp({ pruningSeconds: PRUNING_SECONDS, deduplicationSeconds: PRUNING_SECONDS - 1 });
   const backup = await backUpUnderPayments(site, random);
   const windowPassed = sleep(PRUNING_SECONDS * 1000);
@@ -120,14 +133,14 @@ export async function restoreAfterPruningWindow(site: Site, random: SeededRandom
 }
 
 /** No snapshot is used, so the validator gets a new participant. No earlier backup can be restored afterwards. */
-export async function loseAllButIdentities(site: Site, random: SeededRandom): Promise<void> {
+export async function loseAllButIdentities(site: RdsSite, random: SeededRandom): Promise<void> {
   await expectToSurvive(site, await backUpUnderPayments(site, random), {
     name: 'all but the identities',
     destroy: () => dropTables(site, ...BOTH),
     recover: () => onboardAgain(site),
   });
 
-  expect(await backUp(site, '--reason', 'config-change')).toMatchObject({ verdict: 'proven' });
+  expect(await site.backUp('--reason', 'config-change')).toMatchObject({ verdict: 'proven' });
   await site.validator.restartApp({ identitiesFile: undefined });
   await site.client.pay('transfer');
 }

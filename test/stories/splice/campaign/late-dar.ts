@@ -3,19 +3,19 @@ import { expect } from '@jest/globals';
 import type { WorkflowReport } from '#core/restore/workflow.ts';
 import { ADMIN_USER, OPERATOR_USER } from './config.ts';
 import { scaleAsPrinted } from './ecs.ts';
-import type { Site } from './site.ts';
+import type { RdsSite } from './rds-site.ts';
 
 // Splitwell is an example app in Splice's release. A validator does not upload it by itself.
 
-const formatDar = (site: Site): string => JSON.stringify(join(site.console.dars, 'splitwell-current.dar'));
+const formatDar = (site: RdsSite): string => JSON.stringify(join(site.console.dars, 'splitwell-current.dar'));
 
-function formatOperator({ users }: Site): string {
+function formatOperator({ users }: RdsSite): string {
   const party = users.find(({ name }) => name === OPERATOR_USER)?.party;
   return `val operator = PartyId.tryFromProtoPrimitive("${party}")`;
 }
 
 /** Uploads and vets the DAR, and creates a contract of it. */
-export async function addDar(site: Site): Promise<void> {
+export async function addDar(site: RdsSite): Promise<void> {
   await site.console.run(
     formatOperator(site),
     `val packageId = participant.dars.upload(${formatDar(site)})`,
@@ -25,7 +25,7 @@ export async function addDar(site: Site): Promise<void> {
 }
 
 /** Follows the step that asks for the DARs from after the backup. */
-export async function addDarAgain(site: Site, { instructions }: WorkflowReport): Promise<void> {
+export async function addDarAgain(site: RdsSite, { instructions }: WorkflowReport): Promise<void> {
   const printed =
     /connect-to-synchronizers-on-startup = false.*dars\.upload with vetAllPackages = false.*reconnect_all/s;
   expect(instructions.join('\n')).toMatch(printed);
@@ -39,7 +39,7 @@ export async function addDarAgain(site: Site, { instructions }: WorkflowReport):
   site.validator.connectsAtStart = true;
 }
 
-export async function countDarContracts(site: Site): Promise<number> {
+export async function countDarContracts(site: RdsSite): Promise<number> {
   const printed = await site.console.run(
     formatOperator(site),
     'val contracts = participant.ledger_api.state.acs.of_party(operator)',

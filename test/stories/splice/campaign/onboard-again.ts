@@ -7,17 +7,17 @@ import type * as z from 'zod';
 import { RecoverJson } from '#protocols/canton/splice/disaster/json.ts';
 import { parseParticipantId } from '#protocols/canton/splice/disaster/participant-ids.ts';
 import { NODE } from './deployment.ts';
+import type { RdsSite } from './rds-site.ts';
 import type { Recovered } from './restore.ts';
-import type { Site } from './site.ts';
 
-async function readStoredIdentities({ example }: Site): Promise<string> {
+async function readStoredIdentities({ example }: RdsSite): Promise<string> {
   const secrets = new SecretsManagerClient(example.ministack.connection);
   const request = new GetSecretValueCommand({ SecretId: `ledgerhold/acme/${NODE}/identities` });
   const { SecretString = '' } = await secrets.send(request);
   return gunzipSync(Buffer.from(JSON.parse(SecretString).gzip, 'base64')).toString();
 }
 
-export async function runSpliceRecover({ example }: Site): Promise<z.infer<typeof RecoverJson>> {
+export async function runSpliceRecover({ example }: RdsSite): Promise<z.infer<typeof RecoverJson>> {
   const file = join(example.ministack.home, 'identities.json');
   await rm(file, { force: true });
   const printed = await example.runOnCall('splice', 'recover', '--node', NODE, '--identity', 'kms', '--to', file);
@@ -26,7 +26,7 @@ export async function runSpliceRecover({ example }: Site): Promise<z.infer<typeo
 }
 
 /** Follows `splice recover`, up to the step that deals with the wallet users. The databases must be empty. */
-export async function onboardAgain(site: Site): Promise<Recovered> {
+export async function onboardAgain(site: RdsSite): Promise<Recovered> {
   const { validator } = site;
   const { participant, partyHint, file, wallets, notices } = await runSpliceRecover(site);
   expect(await readFile(file, 'utf8')).toBe(await readStoredIdentities(site));

@@ -3,8 +3,8 @@ import type { WorkflowInput, WorkflowReport } from '#core/restore/workflow.ts';
 import { queryInstance } from '../../campaign/rds/instances.ts';
 import { recoverByWorkflow } from '../../campaign/rds/workflow.ts';
 import { NODE } from './deployment.ts';
+import type { RdsSite } from './rds-site.ts';
 import { describeCheckTimes } from './run-record.ts';
-import type { Site } from './site.ts';
 import type { WalletAdvice } from './users.ts';
 
 /** What a recovery has told the operator, and what it has restored. */
@@ -19,7 +19,7 @@ export interface Recovered extends WalletAdvice {
 
 /** Recovers the databases with the workflow, and performs its manual steps. */
 export async function restoreDatabases(
-  site: Site,
+  site: RdsSite,
   source: Pick<WorkflowInput, 'set' | 'at' | 'lost'>,
   addAgain?: (report: WorkflowReport) => Promise<void>,
 ): Promise<Recovered> {

@@ -1,12 +1,11 @@
 import { randomUUID } from 'node:crypto';
 import { expect } from '@jest/globals';
 import type { Component } from '#test/support/emulators/toy-canton.ts';
-import { queryInstance } from '../../campaign/rds/instances.ts';
 import { expectToComeBack } from '../../campaign/report.ts';
 import { type Backup, playRound } from '../../campaign/rounds.ts';
-import { countSecondPayments, expectAppToKeepUp, expectBalancesOfScan } from './checks.ts';
+import { countSecondPayments, expectAppToKeepUp, expectBalancesOfScan, expectMatchingCommitments } from './checks.ts';
 import type { Recovered } from './restore.ts';
-import { nameParty, type Site } from './site.ts';
+import { nameParty, queryDatabase, type Site } from './site.ts';
 import { bind, expectSameParties, followWalletAdvice, offboard, register, tap, type WalletUser } from './users.ts';
 import { isAppReady } from './wallet-api.ts';
 
@@ -27,9 +26,8 @@ const REPEATED_REQUESTS = 4;
 const SCHEMAS = { participant: 'participant, debug', app: 'validator' } as const;
 
 /** Leaves the database empty. */
-export async function dropTables({ example }: Site, ...components: readonly Component[]): Promise<void> {
-  for (const component of components)
-    await queryInstance(example, component, `DROP SCHEMA ${SCHEMAS[component]} CASCADE`);
+export async function dropTables(site: Site, ...components: readonly Component[]): Promise<void> {
+  for (const component of components) await queryDatabase(site, component, `DROP SCHEMA ${SCHEMAS[component]} CASCADE`);
 }
 
 /** Onboards and funds a user with a derived party, and one with a named party. */
@@ -85,6 +83,7 @@ async function playDisaster(site: Site, backup: Backup, disaster: Disaster): Pro
         await expectSameParties(site.users);
         await expectBalancesOfScan(site);
         await expectAppToKeepUp(site);
+        await expectMatchingCommitments(site);
       },
     },
     backup,

@@ -1,55 +1,56 @@
-import { findPostgres } from '#scripts/emulator/rds.ts';
-import { ExampleApp } from '#test/support/emulators/example-app.ts';
-import { startMinistack } from '#test/support/emulators/ministack.ts';
-import { OPERATOR_USER, PARTY_HINT } from './config.ts';
-import type { ParticipantConsole } from './console.ts';
+import type { Client } from 'pg';
+import type { Component } from '#test/support/emulators/toy-canton.ts';
+import type { SeededRandom } from '#test/support/seeded-random.ts';
+import { backUpAtRandomMoment } from '../../campaign/moments.ts';
+import type { Backup } from '../../campaign/rounds.ts';
+import { type Database, OPERATOR_USER, PARTY_HINT } from './config.ts';
 import type { Programs } from './daemon.ts';
-import { createDatabase, deployValidatorStack } from './deployment.ts';
-import { followServices } from './ecs.ts';
 import { PaymentClient } from './payments.ts';
-import { requestOnboardingSecret } from './super-validator.ts';
-import { startTokenServer } from './token-server.ts';
+import { requestOnboardingSecret, type SuperValidator } from './super-validator.ts';
 import { bind, register, tap, type WalletUser } from './users.ts';
 import { Validator } from './validator.ts';
 import { callUntilAccepted } from './wallet-api.ts';
 
-/** A validator on RDS, with its deployed backups, its users and a client. */
+/** A validator with its backups, its users and a client. */
 export interface Site {
-  readonly example: ExampleApp;
   readonly validator: Validator;
-  readonly console: ParticipantConsole;
+  readonly witness: SuperValidator;
   readonly client: PaymentClient;
   /** Those who have a wallet now. */
   users: readonly WalletUser[];
+  connect(component: Component): Promise<Client>;
+  backUp(...options: readonly string[]): Promise<Backup>;
 }
 
-/** Starts an emulator that enforces IAM, and deploys the databases and the construct. */
-export async function deployAccount(python: string, stack: AsyncDisposableStack): Promise<ExampleApp> {
-  const ministack = await startMinistack(python, { enforced: true, postgres: await findPostgres() });
-  stack.defer(() => ministack.stop());
-
-  const example = await ExampleApp.prepare(ministack);
-  await deployValidatorStack(example, stack.use(await startTokenServer()).url);
-  return example;
+/** Runs one statement in a component's database, and resolves to its rows. */
+export async function queryDatabase<Row extends object>(site: Site, component: Component, sql: string): Promise<Row[]> {
+  const client = await site.connect(component);
+  try {
+    return (await client.query<Row>(sql)).rows;
+  } finally {
+    await client.end();
+  }
 }
 
-/** Onboards a new validator on the deployed databases. The super validator must be ready. */
+export const backUpUnderPayments = (site: Site, random: SeededRandom): Promise<Backup> =>
+  backUpAtRandomMoment(
+    () => site.backUp(),
+    () => site.client.payAtRandom(random),
+    random,
+  );
+
+/** Onboards a new validator on empty databases. The super validator must be ready. */
 export async function onboardValidator(
-  example: ExampleApp,
   programs: Programs,
   folder: string,
+  databases: Readonly<Record<Component, Database>>,
   stack: AsyncDisposableStack,
 ): Promise<Validator> {
-  const databases = {
-    participant: await createDatabase(example, 'participant', stack),
-    app: await createDatabase(example, 'app', stack),
-  };
   const onboardingSecret = await requestOnboardingSecret();
   const settings = { onboardingSecret, participantName: PARTY_HINT, partyHint: PARTY_HINT };
 
   const validator = stack.use(new Validator(programs, folder, databases, settings));
   await validator.start();
-  stack.use(await followServices(example, validator));
   return validator;
 }
 

@@ -1,4 +1,5 @@
 import { join } from 'node:path';
+import type { Client } from 'pg';
 import { startThrowawayPostgres } from '#io/postgres/servers/server.ts';
 import { connectPostgres } from '#test/support/sets/demo-network.ts';
 import {
@@ -12,8 +13,13 @@ import { createDaemon, type Programs } from './daemon.ts';
 
 const DATABASES = ['participant', 'sequencer', 'mediator', 'scan', 'sv'];
 
+export interface SuperValidator extends AsyncDisposable {
+  /** To the database of its participant, which is every validator's counterparty. */
+  connect(): Promise<Client>;
+}
+
 /** Founds a DevNet of one super validator with Scan. It is never lost, so it is the witness of every round. */
-export async function startSuperValidator(programs: Programs, folder: string): Promise<AsyncDisposable> {
+export async function startSuperValidator(programs: Programs, folder: string): Promise<SuperValidator> {
   await using stack = new AsyncDisposableStack();
   // The nodes' JDBC driver refuses the cheap login of `startTestPostgres`.
   const server = stack.adopt(await startThrowawayPostgres(), (each) => each.stop());
@@ -29,7 +35,11 @@ export async function startSuperValidator(programs: Programs, folder: string): P
 
   await apps.waitUntilReady(`${SPONSOR_URL}/api/sv/readyz`);
   await apps.waitUntilReady(`${SCAN_URL}/api/scan/readyz`);
-  return stack.move();
+  const running = stack.move();
+  return {
+    connect: () => connectPostgres(server.url('participant')),
+    [Symbol.asyncDispose]: () => running.disposeAsync(),
+  };
 }
 
 async function post(url: string, body?: object): Promise<string> {

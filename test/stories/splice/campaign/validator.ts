@@ -28,7 +28,7 @@ export class Validator implements AsyncDisposable {
   /** Does not wait. */
   startProcess(component: Component): Promise<void> {
     if (component === 'app') return this.#app.start(formatValidatorApp(this.#databases.app, this.settings));
-    return this.#participant.start(formatParticipant(this.#databases.participant, this.connectsAtStart));
+    return this.#participant.start(formatParticipant(this.#databases.participant, this.settings, this.connectsAtStart));
   }
 
   killProcess(component: Component): Promise<void> {
