@@ -53,6 +53,22 @@ describe('the recovery workflow, with an application that has its own records in
     },
   );
 
+  test('replaces the participant’s instance from a snapshot that it shared with the application', async () => {
+    await using world = await createWorld();
+    const { stack } = world;
+    const shared = EXCHANGE.replace(/rds: exchange, resumes: {.*?}/, 'rds: ledger');
+    await stack.editConfig(EXCHANGE, shared);
+    stack.deploy();
+    await stack.backUp('bank');
+    await stack.editConfig(shared, EXCHANGE);
+    stack.deploy();
+
+    const input = { node: 'bank', set: 'latest' };
+    expect(JSON.stringify(await stack.execute(input))).not.toContain('keeps its new name');
+    expect(await follow(world, input)).toMatchObject({ status: 'RECOVERED', notices: resumesAfter('37') });
+    expect(stack.rds.state.instances.get('exchange')?.shape.DbiResourceId).toBe('db-EXCHANGE');
+  });
+
   test('gives the offset on the old database after an undo', async () => {
     await using world = await createWorld();
     await follow(world, { node: 'bank' });

@@ -120,7 +120,11 @@ function startPlanning(given: Omit<Planning, 'config' | 'id' | 'location' | 'use
 }
 
 function findSource(ctx: Context, plan: RestorePlan, { snapshot }: RdsTarget): Pick<Planning, 'config' | 'id'> {
-  const config = findSetNode(ctx, plan.network, plan.node)?.components[snapshot.component] ?? {};
+  // A shared snapshot is named after one component, which may have moved to another server since, and be kept.
+  const restored = listRdsTargets(plan).flatMap(([name, each]) => (each.snapshot.arn === snapshot.arn ? name : []));
+  const component = restored.includes(snapshot.component) ? snapshot.component : (restored[0] ?? snapshot.component);
+  const configured = Object.entries(findSetNode(ctx, plan.network, plan.node)?.components ?? {});
+  const config = configured.find(([name]) => name === component)?.[1] ?? {};
   return { config, id: config.rds ?? config.rdsCluster ?? snapshot.source };
 }
 
