@@ -9,7 +9,7 @@ import { runCli } from '../../support/cli/cli.ts';
 import { pollUntilDefined } from '../../support/processes.ts';
 import { recover } from '../../support/restore/recover.ts';
 import { connectPostgres } from '../../support/sets/demo-network.ts';
-import { DATABASES } from './driver.ts';
+import { DAR, DATABASES } from './driver.ts';
 import { openRealDriver } from './real-driver.ts';
 
 const program = process.env['LEDGERHOLD_CANTON'];
@@ -90,7 +90,7 @@ async function pruneRecoverAndPurge(): Promise<void> {
   const archived = await shareContract();
   for (const node of PARTICIPANTS) await backUp(node);
   await waitForPeriods('matched');
-  await canton.ask(`shop archive ${archived}`);
+  await canton.ask(`shop archive ${DAR} ${archived}`);
   const offset = await canton.ask('shop end');
   await canton.ping();
   await advanceUntil(() => canton.ask(`shop prune ${offset}`).catch(() => undefined), 'the pruning of shop');

@@ -3,8 +3,8 @@ import type { ThrowawayPostgres } from '#io/postgres/servers/server.ts';
 /** The network's nodes, each with a database of its name. `bank` and `shop` are participants. */
 export const DATABASES = ['sequencer', 'mediator', 'bank', 'shop'] as const;
 
-/** The DAR that the stories upload. Canton ships it, but loads it only on request. */
-export const DAR = 'canton-builtin-admin-workflow-party-replication-alpha';
+/** The DAR that the stories upload. The real driver makes it from Canton's ping package. */
+export const DAR = 'canton-builtin-admin-workflow-pong';
 
 /** A Canton network, and the console of `bank`. Keys are encryption keys, named by their fingerprints. */
 export interface Driver {

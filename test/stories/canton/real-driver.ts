@@ -52,7 +52,7 @@ export interface RealDriver extends Driver, Pick<Console, 'ask'> {
 }
 
 /**
- * `program`: the `bin/canton` of a release of Canton 3.5. The nodes run with its reference configurations, so with TLS,
+ * `program`: the `bin/canton` of Canton 3.5 or later. The nodes run with its reference configurations, so with TLS,
  * and on ports 10001 to 10044 of this machine. `bank` is a daemon under a supervisor. The other nodes share a process,
  * whose console also administers `bank`.
  */
@@ -149,7 +149,7 @@ export async function openRealDriver(
     uploadDar: async ({ vets }) => void (await ask(`bank upload ${DAR} ${vets}`)),
     async useDar() {
       await ask(`shop upload ${DAR} true`);
-      await askAgainOnFailure(`shop use ${bankId}`);
+      await askAgainOnFailure(`shop use ${DAR} ${bankId}`);
     },
     async prepareRestoreTest({ hasSynchronizer }) {
       const formatLogin = (name: Name) =>
