@@ -130,7 +130,7 @@ async function copyDars(
     const vetted = synchronizers.filter(
       ({ vetting }) => !isLeftToSplice && vetting?.instance.includes(dar.mainPackage),
     );
-    dars.push({ file, vetOn: vetted.map(({ synchronizer }) => synchronizer) });
+    dars.push({ file, mainPackage: dar.mainPackage, vetOn: vetted.map(({ synchronizer }) => synchronizer) });
   }
   return dars;
 }

@@ -11,7 +11,7 @@ export interface ScriptPlan {
   readonly participant: string;
   /** The command that checks the commitments, without its last word: the time. */
   readonly check: string;
-  readonly dars: readonly { readonly file: string; readonly vetOn: readonly string[] }[];
+  readonly dars: readonly { readonly file: string; readonly mainPackage: string; readonly vetOn: readonly string[] }[];
   /** The synchronizers with a party. */
   readonly synchronizers: readonly {
     readonly synchronizer: string;
@@ -102,14 +102,18 @@ def ping(): Unit =
     target.health.ping(target.id, NonNegativeDuration.ofMinutes(10), Some(group.synchronizer))
   }
 
-def uploadDars(): Unit =
-  for ((dar, index) <- plan("dars").arr.toSeq.zipWithIndex) {
-    say(s"Uploading DAR \${index + 1} of \${plan("dars").arr.size}")
+def uploadDars(): Unit = {
+  // Canton takes seconds for each DAR, also for one that it has, and a Splice validator has dozens.
+  val present = target.dars.list().map(_.mainPackageId).toSet
+  val needed = plan("dars").arr.toSeq.filter(dar => dar("vetOn").arr.nonEmpty || !present(dar("mainPackage").str))
+  for ((dar, index) <- needed.zipWithIndex) {
+    say(s"Uploading DAR \${index + 1} of \${needed.size}")
     val vetOn = dar("vetOn").arr.toSeq.map(id => SynchronizerId.tryFromString(id.str))
     if (vetOn.isEmpty) target.dars.upload(dar("file").str, vetAllPackages = false, synchronizeVetting = false)
     for (id <- vetOn) target.dars.upload(dar("file").str, synchronizerId = Some(id), synchronizeVetting = false)
     target.topology.synchronisation.await_idle(NonNegativeDuration.ofHours(1))
   }
+}
 
 // Returns the parties that are not hosted yet.
 def importContracts(group: Group): Seq[Move] = {

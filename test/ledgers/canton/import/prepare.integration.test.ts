@@ -141,7 +141,7 @@ describe('the folder of an import', () => {
 
     expect(ids).toEqual(listIds(...contracts));
     expect(new Set(plan.synchronizers.flatMap(({ contracts: file, mark }) => [file, mark])).size).toBe(4);
-    expect(plan.dars).toMatchObject([{ vetOn: [ONE] }]);
+    expect(plan.dars).toMatchObject([{ mainPackage: PACKAGE, vetOn: [ONE] }]);
   });
 
   test('has no contract again for an external party that is hosted, and may have spent it', async () => {
