@@ -1,4 +1,5 @@
 import { expect } from '@jest/globals';
+import type { Client } from 'pg';
 import { pollUntilDefined } from '#test/support/processes.ts';
 import { runDuring } from '../../campaign/moments.ts';
 import { waitForMatchingCommitments } from '../../canton/campaign/commitments.ts';
@@ -31,10 +32,16 @@ export async function expectAppToKeepUp(site: Site): Promise<void> {
   );
 }
 
+async function useSchema(client: Client): Promise<Client> {
+  await client.query('SET search_path = participant');
+  return client;
+}
+
 /** Each of the two participants has the other's commitment for a period that ends after now. */
 export const expectMatchingCommitments = (site: Site): Promise<void> =>
-  waitForMatchingCommitments([() => site.connect('participant'), () => site.witness.connect()], () =>
-    site.client.pay('transfer'),
+  waitForMatchingCommitments(
+    [() => site.connect('participant').then(useSchema), () => site.witness.connect().then(useSchema)],
+    () => site.client.pay('transfer'),
   );
 
 /** Rewards change the operator's balance, and Scan lags a little, so the two are compared until they agree. */
