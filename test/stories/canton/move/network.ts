@@ -11,7 +11,7 @@ import type { OwnerKey } from '#test/support/sets/owner-keys.ts';
 import { formatStorage } from '../campaign/canton-config.ts';
 import { startConsole } from '../campaign/console.ts';
 
-const SCRIPT = fileURLToPath(new URL('console.canton', import.meta.url));
+export const SCRIPT = fileURLToPath(new URL('console.canton', import.meta.url));
 
 /** `bank` moves to `heir`, and `shop` is their counterparty. */
 const PARTICIPANTS = ['bank', 'heir', 'shop'] as const;
@@ -35,9 +35,12 @@ export interface Network extends AsyncDisposable {
   askSigned(command: string, key: OwnerKey | undefined): Promise<string>;
   listContracts(node: Participant): Promise<Contract[]>;
   getUrl(node: Participant): string;
-  /** Runs the printed command in a folder. It kills the console after a line that matches `killAfter`. */
-  runImport(folder: string, killAfter?: RegExp): Promise<{ readonly exit: number | null; readonly output: string }>;
+  /** Runs the printed command in a folder. */
+  runImport(folder: string, killAfter?: Kill): Promise<{ readonly exit: number | null; readonly output: string }>;
 }
+
+/** A console is killed after a line that matches, or when the promise resolves. */
+type Kill = RegExp | Promise<unknown>;
 
 const formatApis = (node: (typeof NODES)[number], api: string): string =>
   ['admin-api', api]
@@ -83,18 +86,29 @@ export async function foundNetwork(program: string, folder: string): Promise<Net
 
   const running = stack.move();
   return {
+    ...createCommands(ask, program, remoteConfig),
+    getUrl: (node) => server.url(node),
+    [Symbol.asyncDispose]: () => running.disposeAsync(),
+  };
+}
+
+/** `remoteConfig` is the file with which a console reaches `heir`. */
+export function createCommands(
+  ask: Network['ask'],
+  program: string,
+  remoteConfig: string,
+): Pick<Network, 'ask' | 'askSigned' | 'listContracts' | 'runImport'> {
+  return {
     ask,
     async askSigned(command, key) {
       const hash = await ask(command);
       return key === undefined ? hash : ask(`signed ${hash} ${key.curve} ${key.der.toString('hex')} ${key.sign(hash)}`);
     },
     listContracts: async (node) => (await ask(`contracts ${node}`)).split(' ').filter(Boolean).map(parseContract),
-    getUrl: (node) => server.url(node),
     runImport(cwd, killAfter) {
       const [, ...args] = RUN_SCRIPT.split(' ').map((word) => (word === 'REMOTE.conf' ? remoteConfig : word));
       return runConsole(program, args, cwd, killAfter);
     },
-    [Symbol.asyncDispose]: () => running.disposeAsync(),
   };
 }
 
@@ -103,13 +117,16 @@ function parseContract(text: string): Contract {
   return { id, template, stakeholders };
 }
 
-async function runConsole(program: string, args: readonly string[], cwd: string, killAfter: RegExp | undefined) {
+async function runConsole(program: string, args: readonly string[], cwd: string, killAfter: Kill | undefined) {
   const child = spawn(program, args, { cwd, stdio: ['ignore', 'pipe', 'pipe'] });
+  const kill = () => child.kill('SIGKILL');
+  if (killAfter instanceof Promise) killAfter.then(kill, kill);
+
   let output = '';
   for (const input of [child.stdout, child.stderr]) {
     createInterface({ input }).on('line', (line) => {
       output += `${line}\n`;
-      if (killAfter?.test(line) === true) child.kill('SIGKILL');
+      if (killAfter instanceof RegExp && killAfter.test(line)) kill();
     });
   }
   await once(child, 'close');

@@ -45,17 +45,17 @@ export interface Parties {
   readonly spent: Set<string>;
 }
 
-const runAs = ({ network, run }: Site, bank: Participant, ...args: string[]) =>
+export const runAs = ({ network, run }: Site, bank: Participant, ...args: string[]) =>
   run(args, { BANK: network.getUrl(bank), SHOP: network.getUrl('shop') });
 
-const select = (contracts: readonly Contract[], template: string, ...parties: string[]): Contract[] =>
+export const select = (contracts: readonly Contract[], template: string, ...parties: string[]): Contract[] =>
   contracts.filter((each) => each.template === template && parties.every((party) => each.stakeholders.includes(party)));
 
-const listHosted = async ({ network }: Site, node: Participant): Promise<string[]> =>
+export const listHosted = async ({ network }: Site, node: Participant): Promise<string[]> =>
   (await network.ask(`hosted ${node}`)).split(' ');
 
 /** Waits until both participants have processed what was sent before. */
-async function settle({ network }: Site, node: Participant): Promise<void> {
+export async function settle({ network }: Site, node: Participant): Promise<void> {
   for (const each of [node, 'shop']) await network.ask(`tick ${each}`);
 }
 
