@@ -1,6 +1,6 @@
 import * as z from 'zod';
 import { MessageTest, SubscribedTopic } from '#core/checks/messages.ts';
-import { WatchedNode } from '#core/checks/watched-node.ts';
+import { SourceNode, WatchedNode } from '#core/checks/watched-node.ts';
 import { NetworkName } from '#core/names.ts';
 import { DeclaredQuotas } from '#core/snapshots/quota.ts';
 import { defineStep, VAULT_ENV } from '#core/step.ts';
@@ -27,6 +27,8 @@ export const watchdog = defineStep({
     /** With `ofNetwork`: the nodes of all groups. This call also watches the kept backups of every other node. */
     watched: z.array(z.string()).optional(),
     nodes: z.array(WatchedNode).max(1000),
+    /** Of the whole network. Those that are not in `nodes` are only compared with. */
+    sources: z.array(SourceNode).optional(),
     /** From `notify test`: sends a test message, lists the topics, and measures nothing. */
     test: z.strictObject({ sender: z.string().max(300) }).optional(),
     /** From `doctor`: only lists the topics with their subscriptions. */

@@ -5,7 +5,7 @@ import type { Assessment } from '#core/checks/findings.ts';
 import type { MessageFinding, Observation } from '#core/checks/messages.ts';
 import { createStackSetup, type Setup } from '#core/checks/remedy.ts';
 import { isOutage, raisesAlarm } from '#core/checks/results.ts';
-import type { WatchedNode } from '#core/checks/watched-node.ts';
+import type { SourceNode, WatchedNode } from '#core/checks/watched-node.ts';
 import { listData } from '#core/kinds/kinds.ts';
 import type { Gauges, Journal } from '#core/ports.ts';
 import type { InputOf, OutputOf } from '#core/step.ts';
@@ -71,7 +71,7 @@ async function watch(
 ): Promise<OutputOf<typeof watchdog>> {
   const rds = createSnapshotWatch(input, { ...given, vault: view });
   const ports: WatchdogPorts = { ...given, gauges: rds.gauges };
-  const { network, snapshots, ofNetwork, nodes } = input;
+  const { network, snapshots, ofNetwork, nodes, sources = [] } = input;
   const { vault, clock, gauges, journal } = ports;
   const measurer = createMeasurer(journal);
   const setup = createStackSetup(input.stack ?? getStackName(network, { group: 1 }), network);
@@ -84,9 +84,11 @@ async function watch(
         { node },
         async () => void (since = await readFirstSight(vault, node)),
       );
-    return [watched, toCheckedNode(watched, since)] as const;
+    const { roles = [] } = sources.find((source) => source.node === node) ?? {};
+    return [watched, { ...toCheckedNode(watched, since), roles }] as const;
   };
   const checked = new Map(await mapConcurrent(nodes, toEntry, NODE_CONCURRENCY));
+  const known = [...checked.values(), ...listUnwatchedSources(sources, nodes)];
   const readTrust = memoizeFirstCall<Trust>(async () =>
     resolveTrustedKeys(vault, [await ports.publicKeyPem(), ...(input.earlierKeys ?? [])]),
   );
@@ -96,7 +98,7 @@ async function watch(
     ...listData(manifest, 'janitor').map(({ id }) => createNotSeenFromAwsFinding(id)),
   ];
   const createWaits = (read: Vault): WaitPorts =>
-    createWaitPorts(createInspector([...checked.values()], { ...checkPorts, verifySnapshots, vault: read }), readTrust);
+    createWaitPorts(createInspector(known, { ...checkPorts, verifySnapshots, vault: read }), readTrust);
   const looks = { cached: createWaits(view), uncached: createWaits(vault) };
   const { inspector } = looks.uncached;
   const [seen] = await Promise.all([
@@ -117,7 +119,9 @@ async function watch(
   // WATCHDOG_SILENT stands for all of them. A 0 would end a raised alarm, which would page again afterwards.
   const isBlind = watched === 0 && unreadable > 0;
 
-  const ofVault = isBlind ? [] : await watchKeptBackups(input.watched, inspector, ports, setup);
+  const ofVault = isBlind
+    ? []
+    : await watchKeptBackups(input.watched, { ...inspector, nodes: [...checked.values()] }, ports, setup);
   const findings = [...ofNodes, ...ofVault];
   // A retired node has no alarms of its own.
   const failed = [...ofNodes.filter(isReportedByCheckFailed), ...ofVault.filter(({ level }) => level === 'page')];
@@ -216,6 +220,12 @@ async function isReportedByKeyEndangered(ports: WatchdogPorts, { failures, tryMe
 /** An alarm for each node would count against the 500 resources of a stack, so the newer alarms share one. */
 const isReportedByCheckFailed = ({ level, alarm }: Assessment['findings'][number]): boolean =>
   level === 'page' && (alarm === 'CHECK_FAILED' || !awsAlarms.some((name) => name === alarm));
+
+/** The disabled ones, and those of other groups. Their schedules come from their backups. */
+const listUnwatchedSources = (sources: readonly SourceNode[], watched: readonly WatchedNode[]): CheckedNode[] =>
+  sources
+    .filter(({ node }) => watched.every((each) => each.node !== node))
+    .map(({ node, ...facts }) => ({ name: node, kind: 'sets', ...facts }));
 
 const toCheckedNode = (
   {

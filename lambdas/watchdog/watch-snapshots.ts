@@ -91,10 +91,11 @@ export function createSnapshotWatch(input: InputOf<typeof watchdog>, ports: Watc
 
 /** The call that checks the network's keys needs the servers of all nodes. */
 async function readWatchedServers(
-  { ofNetwork, nodes }: InputOf<typeof watchdog>,
+  { ofNetwork, nodes, sources = [] }: InputOf<typeof watchdog>,
   { vault }: WatchdogPorts,
 ): Promise<RdsRef[]> {
-  const names = ofNetwork ? await listVaultSubfolderNames(vault) : nodes.map(({ node }) => node);
+  const ofCall = new Set([...nodes, ...sources].map(({ node }) => node));
+  const names = ofNetwork ? await listVaultSubfolderNames(vault) : [...ofCall];
   const servers = await mapConcurrent(names, async (node) => {
     const newest = await findNewestManifest(vault, node);
     return newest === undefined ? [] : readBackupServers(vault, newest);

@@ -3,7 +3,7 @@ import type { Role } from 'aws-cdk-lib/aws-iam';
 import { CfnSchedule } from 'aws-cdk-lib/aws-scheduler';
 import type { Construct } from 'constructs';
 import { MESSAGE_TOPIC, MESSAGES_PREFIX } from '#core/checks/messages.ts';
-import type { WatchedNode } from '#core/checks/watched-node.ts';
+import type { SourceNode, WatchedNode } from '#core/checks/watched-node.ts';
 import type { DeclaredQuotas } from '#core/snapshots/quota.ts';
 import { watchdog } from '#lambdas/watchdog/contract.ts';
 import { ensureScheduleStack, isInCrowdedStack } from '../app/crowded.ts';
@@ -19,6 +19,8 @@ export interface WatchedGroup {
   /** The number of the node group, starting at 1. */
   readonly group: number;
   readonly nodes: readonly WatchedNode[];
+  /** The nodes of the whole network that these are compared with. Default: none. */
+  readonly sources?: readonly SourceNode[] | undefined;
   /** Whether to check RDS snapshots. */
   readonly snapshots: boolean;
   readonly snapshotQuotas?: DeclaredQuotas | undefined;
@@ -72,7 +74,8 @@ export class Watchdog extends StepLambda<typeof watchdog> {
   }
 
   /** Adds a schedule with a group's nodes as input. An input may have 256 KB, a Lambda's environment only 4 KB. */
-  expect({ group, nodes, snapshots, snapshotQuotas, ofNetwork, keys = [], earlierKeys }: WatchedGroup): CfnSchedule {
+  expect(watched: WatchedGroup): CfnSchedule {
+    const { group, nodes, sources, snapshots, snapshotQuotas, ofNetwork, keys = [], earlierKeys } = watched;
     this.#earlierKeys ??= earlierKeys;
     this.#allowDescribingSecrets(nodes);
     for (const { node } of nodes) this.#watched.add(node);
@@ -90,10 +93,12 @@ export class Watchdog extends StepLambda<typeof watchdog> {
         input: Stack.of(this).toJsonString({
           network: this.#network,
           stack: Stack.of(this).stackName,
-          snapshots,
+          // A source may be in RDS although no node of this group is.
+          snapshots: sources === undefined ? snapshots : this.#canDescribeSnapshots,
           snapshotQuotas,
           ofNetwork,
           nodes,
+          sources,
           earlierKeys: this.#earlierKeys,
           keys: ofNetwork ? Lazy.any({ produce: () => [...this.#keys] }) : [],
           watched: ofNetwork ? Lazy.any({ produce: () => [...this.#watched] }) : undefined,

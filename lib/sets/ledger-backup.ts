@@ -9,6 +9,7 @@ import type { Retained } from '#config/schema.ts';
 import type { BackupNode } from '#config/sets/backup-nodes.ts';
 import type { CaptureSources } from '#core/aws/capture-sources.ts';
 import { getBackupMachineName, getChainMachineName, getGroupNamePart } from '#core/aws/deployed-names.ts';
+import type { SourceNode } from '#core/checks/watched-node.ts';
 import type { NetworkName } from '#core/names.ts';
 import { countNextSnapshots, listSnapshotNodes } from '#core/retention/snapshot-budget.ts';
 import type { DeclaredQuotas, SnapshotNeeds } from '#core/snapshots/quota.ts';
@@ -50,6 +51,8 @@ export interface LedgerBackupProps extends VaultRetentionProps {
   readonly nodes?: readonly BackupNode[];
   /** The network's nodes that machines back up. Default: none. */
   readonly machines?: readonly WatchedMachine[] | undefined;
+  /** The nodes of all groups with whose backups the watchdog compares those of these nodes. Default: none. */
+  readonly sources?: readonly SourceNode[] | undefined;
   /** The private network of these nodes. Default: none, and captures call only public addresses. */
   readonly vpc?: VpcPlacement | undefined;
   /** In a network of only chains, the output `BackupArn` is this chain's state machine. */
@@ -167,6 +170,7 @@ export class LedgerBackup extends Construct {
     const watchdogSchedule = this.watch.watchdog.expect({
       group,
       nodes: watched,
+      sources: props.sources,
       snapshots,
       snapshotQuotas: props.snapshotQuotas,
       ofNetwork: first,

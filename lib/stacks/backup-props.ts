@@ -7,12 +7,13 @@ import { listSharedServers } from '#config/aws/shared-servers.ts';
 import { getDeclaredQuotas, getSnapshotRetention, listRdsNodes } from '#config/aws/snapshots.ts';
 import { getFunctionNeeds } from '#config/aws/vpc-needs.ts';
 import { listMachineAccess, listWatchedMachines } from '#config/aws/watched-machines.ts';
-import { hasRdsSnapshotSources } from '#config/aws/watched-nodes.ts';
+import { hasRdsSnapshotSources, listSourceNodes } from '#config/aws/watched-nodes.ts';
 import { isChainNode } from '#config/order.ts';
 import { isPlaceholder } from '#config/placeholders.ts';
 import type { Config } from '#config/schema.ts';
 import { isMachineNode } from '#config/sections/machines.ts';
 import { explainAwsUnsupported, NotOnAws } from '#config/sections/not-on-aws.ts';
+import { getBackupNodes } from '#config/sets/backup-nodes.ts';
 import { getErrorMessage } from '#core/errors.ts';
 import { countNextSnapshots } from '#core/retention/snapshot-budget.ts';
 import { toLockPolicy } from '#core/storage/object-lock.ts';
@@ -55,6 +56,7 @@ export function buildBackupProps(config: Config): readonly [GroupProps, ...Group
   const lock = toLockPolicy(config.aws?.objectLock, 'deployed');
   const groups = groupNodesIntoStacks(config);
   const snapshots = groups.some(({ captures }) => hasRdsSnapshotSources(captures));
+  const sources = listSourceNodes(getBackupNodes(config));
   const secondVault = getSecondVaultLocation(config);
   const rdsNodes = listRdsNodes(config);
   const members = hasMembersWithAwsAccount(config);
@@ -108,6 +110,7 @@ export function buildBackupProps(config: Config): readonly [GroupProps, ...Group
       members,
       recipients,
       functionSettings,
+      ...(sources.length > 0 && { sources }),
       snapshotTags: config.aws?.tags,
       sharedServers: listSharedServers(config, Object.keys(nodes.captures)),
     };

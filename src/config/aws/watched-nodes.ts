@@ -1,8 +1,9 @@
 import { type CaptureSources, listCaptureSecretArns } from '#core/aws/capture-sources.ts';
 import { getIdentitiesSecretName } from '#core/aws/deployed-names.ts';
-import type { WatchedNode } from '#core/checks/watched-node.ts';
+import type { SourceNode, WatchedNode } from '#core/checks/watched-node.ts';
 import { areKeptInDump } from '#core/sets/absent-identities.ts';
 import { getComponentSecretName } from '#core/sets/identities-secret.ts';
+import { getProtocol } from '#protocols/registry.ts';
 import type { BackupNode } from '../sets/backup-nodes.ts';
 
 /** What the watchdog must know about scheduled nodes. */
@@ -12,6 +13,15 @@ export const toEnabledWatchedNodes = (
   timeZone: string,
 ): readonly WatchedNode[] =>
   nodes.filter(({ enabled }) => enabled).map((node) => toWatchedNode(node, captures[node.run.node] ?? {}, timeZone));
+
+/** Also the disabled ones, because `status` and a recovery compare with their backups too. */
+export function listSourceNodes(nodes: readonly BackupNode[]): SourceNode[] {
+  return nodes.flatMap(({ run, enabled }) => {
+    const sourceRole = getProtocol(run.protocol).refusals?.role;
+    const isSource = sourceRole !== undefined && run.components.some(({ role }) => role === sourceRole);
+    return isSource ? { node: run.node, roles: [sourceRole], isRetired: !enabled } : [];
+  });
+}
 
 function toWatchedNode(node: BackupNode, captures: CaptureSources[string], timeZone: string): WatchedNode {
   const { run, everySeconds, at, masterSecrets = [], mutedCounterparties, ignoredDatabases } = node;

@@ -40,6 +40,14 @@ export const WatchedNode = z.strictObject({
 });
 export type WatchedNode = z.infer<typeof WatchedNode>;
 
+/** A node whose backups show whether others can rejoin their network, as a sequencer's do. It may be in any group. */
+export const SourceNode = z.strictObject({
+  node: NodeName,
+  roles: z.array(z.string()),
+  isRetired: z.boolean(),
+});
+export type SourceNode = z.infer<typeof SourceNode>;
+
 /** Whether a node has the alarm IDENTITIES_MISSING. A machine stores identities only in the vault. */
 export const checksIdentities = ({
   identities,

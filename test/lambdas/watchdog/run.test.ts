@@ -14,6 +14,7 @@ import { VaultUnavailable } from '#core/vault.ts';
 import { sha256 } from '#io/crypto/digest.ts';
 import type { WatchdogPorts } from '#lambdas/watchdog/ports.ts';
 import { run } from '#lambdas/watchdog/run.ts';
+import type { Protocol } from '#protocols/protocol.ts';
 import { resolveTrustedKeys } from '#vault/logs/trust.ts';
 import { updateMaintenance } from '#vault/records/maintenance.ts';
 import { addAdoptionMark, readAdoptionMarks } from '#vault/sets/adoptions.ts';
@@ -341,6 +342,34 @@ describe('one watchdog run', () => {
       lookupProtocol: () => ({ ...toyProtocol, outside: { chain: { remedy: 'Add a peer.', mayLag: true } } }),
     });
     expect(values.get('FailedChecks')).toBe(count);
+  });
+
+  test.each([
+    ['its own group', ['toy-1', 'sync']],
+    ['another group', ['toy-1']],
+  ])('a node that a source in %s would refuse has no restore point', async (_, names) => {
+    const vault = new WatchedVault();
+    const sequencer = { kind: 'database', holds: 'the members', required: false } as const;
+    const refusal = { text: 'it is disabled', remedy: 'Onboard a new node.' };
+    const protocol: Protocol = {
+      ...toyProtocol,
+      roles: { ...toyProtocol.roles, sequencer },
+      laws: [],
+      refusals: { role: 'sequencer', find: (_backup, sources) => (sources.length > 0 ? refusal : undefined) },
+    };
+    const components = ['app', 'ledger', 'sequencer'].map((role) => ({ component: ComponentName.parse(role), role }));
+    const toy = { vault, keys, protocol, now: () => new Date(SLOT) };
+    await runToyBackup(toy, SLOT);
+    await runToyBackup(toy, SLOT, { node: NodeName.parse('sync'), components });
+
+    const { values, log, ports } = fixture(vault);
+    const sources = [{ node: NodeName.parse('sync'), roles: ['sequencer'], isRetired: false }];
+    const input = { network, snapshots: false, ofNetwork: false, nodes: names.map(watched), sources, keys: [] };
+    await run(input, { ...ports, lookupProtocol: () => protocol });
+
+    expect(values.get('RpoAge toy-1 app')).toBe(365 * 86_400);
+    expect(log).toContainEqual(expect.stringMatching(/RPO_EXCEEDED.*it is disabled.*Onboard a new node/));
+    expect(values.has('RpoAge sync app')).toBe(names.includes('sync'));
   });
 
   test('a database with keys that a dump has seen is counted, unless it is ignored', async () => {

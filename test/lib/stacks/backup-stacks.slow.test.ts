@@ -12,6 +12,7 @@ import { UNBUNDLED } from '#lib/steps/step-lambda.ts';
 
 const aws = { account: '111111111111', region: 'eu-central-1', tags: { team: 'ledger' } };
 const place = { id: 'vpc-0a1b2c3d', subnets: ['subnet-0a1b2c3d'], securityGroups: ['sg-0a1b2c3d'] };
+const DATABASE_SECRET = 'arn:aws:secretsmanager:eu-central-1:111111111111:secret:bank-AbCdEf';
 const components = { participant: { rds: 'p' }, mediator: { rds: 'm' } };
 const canton = (name: string, more: object = {}) => ({ name, protocol: 'canton', components, ...more });
 
@@ -169,6 +170,20 @@ describe('a node in a private network', () => {
     expect(turns.filter((turn) => turn.includes('IdentitiesKey'))).toEqual([
       expect.stringMatching(/ofNetwork.{3}true/),
     ]);
+  });
+
+  test('the watchdog compares each group with the sequencers of the others, also if only those are in RDS', () => {
+    const sync = canton('sync', { enabled: false, components: { sequencer: { rds: 's' } } });
+    const participant = { postgres: { url: { secretsManager: DATABASE_SECRET } } };
+    const bank = canton('bank', { vpc: place, fargate: { cpu: 1024, memory: 2048 }, components: { participant } });
+    const [first] = templatesOf([sync, bank]);
+
+    const inputs = Object.values(first?.findResources('AWS::Scheduler::Schedule') ?? {}).map(({ Properties }) =>
+      JSON.stringify(Properties.Target.Input).replaceAll('\\', ''),
+    );
+    const ofBank = inputs.find((input) => input.includes('"ofNetwork":false'));
+    expect(ofBank).toContain('"sources":[{"node":"sync","roles":["sequencer"],"isRetired":true}]');
+    expect(ofBank).toContain('"snapshots":true');
   });
 
   test('a node in a private network lists the VPC endpoints that its backups need', () => {

@@ -5,7 +5,7 @@ import { readSnapshotInventory } from '#aws/snapshots/inventory.ts';
 import { openRestoreNeeds } from '#aws/snapshots/open.ts';
 import { fetchSnapshotQuotas } from '#aws/snapshots/quotas.ts';
 import { getCaptureSources } from '#config/aws/capture-sources.ts';
-import { toEnabledWatchedNodes } from '#config/aws/watched-nodes.ts';
+import { listSourceNodes, toEnabledWatchedNodes } from '#config/aws/watched-nodes.ts';
 import { isChainNode } from '#config/order.ts';
 import { getBackupNodes } from '#config/sets/backup-nodes.ts';
 import { getInitialChainSettings, getIntervalSeconds } from '#config/sets/every.ts';
@@ -50,8 +50,9 @@ export async function runWatchdog(site: Site) {
     journal: { note: () => {}, failure: () => {} },
   });
   const rds = site.rds.client();
+  const sources = listSourceNodes(getBackupNodes(config));
   await run(
-    { network, snapshots: true, ofNetwork: true, keys: [], nodes: [...others, ...chains] },
+    { network, snapshots: true, ofNetwork: true, keys: [], nodes: [...others, ...chains], sources },
     {
       vault,
       clock,
