@@ -4,6 +4,7 @@ import type { ComponentName } from '#core/names.ts';
 import type { Notice } from '#core/restore/notices.ts';
 import { NoSafeSet } from '#core/restore/objections.ts';
 import { byHand } from '#core/restore/steps.ts';
+import { findArchivedNode } from '#core/sets/archive.ts';
 import type { Manifest } from '#core/sets/manifest.ts';
 import type { Vault } from '#core/vault.ts';
 import type { DatabaseOrFailoverPlan, LedgerNeeds } from '#features/restore/contracts/ledger.ts';
@@ -37,7 +38,10 @@ async function readSequencerBackups(vault: Vault, ctx: LoadedConfig | undefined)
       .filter(isSetNode)
       .filter(({ components }) => Object.entries(components).some(([name, { role = name }]) => role === SEQUENCER))
       .map(({ name }) => name) ?? (await listVaultSubfolderNames(vault));
-  return (await mapConcurrent(names, (name) => readNewest(vault, name))).filter((each) => each !== undefined);
+  const newest = await mapConcurrent(names, (name) => readNewest(vault, name));
+
+  // An archive is the same sequencer as the one in RDS, only older.
+  return newest.filter((each) => each !== undefined).filter((each) => findArchivedNode(each) === undefined);
 }
 
 const restrictBackup = (backup: Manifest, wanted: (component: ComponentName) => boolean): Manifest => ({

@@ -38,7 +38,8 @@ const { recordExport } = await import('#ledgers/canton/export/records.ts');
 const { synchronizerRules } = await import('#ledgers/canton/restore/groups.ts');
 const { checkRejoining } = await import('#ledgers/canton/restore/refusals.ts');
 
-const loaded = { config: { nodes: [{ name: 'sync', protocol: 'canton', components: { sequencer: {} } }] } };
+const nodes = ['sync', 'sync-archive'].map((name) => ({ name, protocol: 'canton', components: { sequencer: {} } }));
+const loaded = { config: { nodes } };
 
 beforeEach(async () => {
   vault = new MemoryVault();
@@ -70,6 +71,14 @@ test('no plan is made for a participant that its synchronizer has disabled, unle
   await expect(choose()).rejects.toThrow('its synchronizer would refuse it');
   await expect(choose({ accept: ['old'] })).resolves.toBeDefined();
   await expect(choose({ only: 'app' })).resolves.toBeDefined();
+});
+
+test('the sequencer’s archive from before the exclusion does not count as another sequencer', async () => {
+  newest['sync'] = await backUp(DISABLED, { role: 'sequencer' });
+  newest['sync-archive'] = await backUp(SEQUENCER, { role: 'sequencer', facts: { 'sequencer.archiveOf': 'sync' } });
+
+  await expect(choose()).rejects.toThrow('its synchronizer would refuse it');
+  expect(await check(newest[NODE])).toContain('SYNCHRONIZER_REFUSES');
 });
 
 test('a run asks before it restores a participant that is disabled, or that lacks a key which its log would have', async () => {
