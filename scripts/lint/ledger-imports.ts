@@ -13,7 +13,7 @@ const OUTSIDE_ENGINE = [
 ];
 
 /**
- * The files of the engine that import one ledger's protocol, because a hook would have only that one use. At most 20:
+ * The files of the engine that import one ledger's protocol, because a hook would have only that one use. At most 19:
  * prefer a hook in `src/protocols/contracts` or in a subject's `ledger.ts` to another line here.
  */
 export const ENGINE_FILES_WITH_PROTOCOLS: readonly string[] = [
@@ -27,7 +27,6 @@ export const ENGINE_FILES_WITH_PROTOCOLS: readonly string[] = [
   'src/features/backup/import/dump-files.ts',
   'src/features/restore/survey/inventories.ts',
   'src/features/shared/advice/splice-page.ts',
-  'src/features/shared/ledgers/successors.ts',
   'src/features/status/network/node-status.ts',
   'src/protocols/readers/database-reader.ts',
   'src/protocols/readers/server-databases.ts',

@@ -3,12 +3,12 @@ import { ComponentName } from '#core/names.ts';
 import type { Run } from '#core/sets/run.ts';
 import { type OneMoment, SharedSource, type SourceIdentity, sortIntoWaves } from '#core/sets/waves.ts';
 import { delaySharedOrderers, findSharedOrderersRemedy } from '#protocols/canton/orderer/layout.ts';
+import { findResumesProblem } from '#protocols/canton/own-records.ts';
 import type { Protocol } from '#protocols/protocol.ts';
 import { getLedger, getProtocol, getSetLedger, listNonDatabaseComponents } from '#protocols/registry.ts';
 import { getChainCompanionNode, listChainCompanionNodes } from './chain/payloads.ts';
 import type { AnyNode, ComponentConfig, EthereumNode, PostgresConfig, SetNode } from './nodes.ts';
 import { getLayout } from './sections/layout.ts';
-import { findOwnRecordsProblems } from './sections/own-records.ts';
 import { findStandbyProblems } from './sections/standbys.ts';
 import {
   type ConfiguredComponent,
@@ -124,7 +124,10 @@ function* findComponentProblems(node: SetNode, path: Path): Generator<PathProble
   }
   yield* findTopologyProblems(components, protocol);
   yield* findQuiescedDatabasesWithoutPositions(node, path);
-  yield* findOwnRecordsProblems(node, path);
+  for (const [name, component] of Object.entries(node.components)) {
+    const message = findResumesProblem(node, name, component);
+    if (message !== undefined) yield [[...path, 'components', name, 'resumes'], message];
+  }
 }
 
 /** The first component that conflicts with the ones before it. */

@@ -9,7 +9,7 @@ const TYPES_WITH_OWN_SPACE = /^(ext[234]|xfs|f2fs|tmpfs|ntfs3?|fuseblk|nfs4?|cif
 /** Folders that are no node's data. */
 const IGNORED_FOLDERS = ['lost+found', '.ledgerhold', '.git', '.snapshot'];
 
-/** Files of the databases that have no subfolder: Besu's RocksDB, and the SQLite of lightningd. */
+/** Files of the databases that have no subfolder: RocksDB and SQLite. */
 const DATABASE_FILE = /^CURRENT$|\.sqlite3$/;
 
 /**

@@ -5,7 +5,7 @@ import { listNotStarted, mayHaveSuccessor } from '#core/sets/generations.ts';
 import type { Manifest } from '#core/sets/manifest.ts';
 import { formatRdsAddress } from '#core/snapshots/snapshots.ts';
 import { formatSourceWithoutCredentials } from '#io/postgres/connection.ts';
-import { IgnoredDatabases } from '#protocols/canton/other-databases.ts';
+import { getSetLedger } from '#protocols/registry.ts';
 import { findNotStarted, type SurveyedDatabase } from '#vault/sets/not-started.ts';
 import type { Context } from '../context.ts';
 import { openDatabase } from '../databases/database-readers.ts';
@@ -46,8 +46,8 @@ export async function omitNotStarted(ctx: Context, prepared: PreparedNode): Prom
   const names = components.flatMap(({ component, source }) =>
     notStarted.includes(component) && source?.kind === 'database' ? source.database : [],
   );
-  const { ignoreDatabases = [] } = IgnoredDatabases.parse(node);
-  const started = { ...node, components: Object.fromEntries(kept), ignoreDatabases: [...ignoreDatabases, ...names] };
+  const ignored = getSetLedger(node.protocol).listIgnoredDatabases?.(node) ?? [];
+  const started = { ...node, components: Object.fromEntries(kept), ignoreDatabases: [...ignored, ...names] };
   return { ...(await prepareSetNode(ctx, started)), notStarted };
 }
 

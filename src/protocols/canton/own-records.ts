@@ -1,16 +1,9 @@
-import { hasOwnRecords } from '#protocols/schema/resumes.ts';
-import type { ComponentConfig, SetNode } from '../nodes.ts';
-import type { Path, PathProblem } from '../yaml/source-map.ts';
+import type { ComponentConfig, SetNode } from '../schema/node-schema.ts';
+import { hasOwnRecords } from '../schema/resumes.ts';
 
-/** Finds the applications that a recovery could not keep, or could not tell where to resume. */
-export function* findOwnRecordsProblems(node: SetNode, path: Path): Generator<PathProblem> {
-  for (const [name, component] of Object.entries(node.components)) {
-    const message = component.resumes && findProblem(node, name, component);
-    if (message !== undefined) yield [[...path, 'components', name, 'resumes'], message];
-  }
-}
-
-function findProblem(node: SetNode, name: string, component: ComponentConfig): string | undefined {
+/** Why a recovery could not keep a component with `resumes`, or could not tell it where to resume. */
+export function findResumesProblem(node: SetNode, name: string, component: ComponentConfig): string | undefined {
+  if (component.resumes === undefined) return undefined;
   if ((component.role ?? name) !== 'app') return 'only a component with `role: app` resumes. Remove `resumes`';
   if (!hasOwnRecords(component)) return undefined;
 
