@@ -1,5 +1,6 @@
 import type { Facts } from '#core/sets/facts.ts';
 import { getReadingIfKnown, type Reading } from '#core/sets/positions.ts';
+import type { ReadingResult } from '#protocols/shared/tables.ts';
 import type { SetVerification } from '#vault/sets/verify-set.ts';
 import type { VerifiedSet } from '#vault/verify/verified-set.ts';
 import { RestoredDiffers } from './errors.ts';
@@ -26,14 +27,18 @@ export function findCapturedNode({ proof }: VerifiedSet, component: string) {
   return { old: { identity, at: start.value.source.at }, endedAt: end.value.endedAt };
 }
 
-/** The reading of a restored database. Throws `RestoredDiffers` if it is certainly not a database of that role. */
+/** The reading of a restored database. Throws like `requireReading`. */
 export function parseReadingOrThrow(
   component: string,
   role: string,
   facts: Facts,
   { positions }: RestoreProtocol,
 ): Reading {
-  const reading = positions.read(role, facts);
+  return requireReading(component, positions.read(role, facts));
+}
+
+/** Throws `RestoredDiffers` if the restored database is certainly not one of its role. */
+export function requireReading(component: string, reading: ReadingResult): Reading {
   if (reading.status === 'refused') throw new RestoredDiffers(component, reading.reason);
   return reading;
 }

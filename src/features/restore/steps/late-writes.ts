@@ -78,18 +78,27 @@ export function listLateWriteConditions(
 }
 
 /** Empty unless the plan was made for the end of the logs: an explicit time keeps its point. */
-function listOldDatabases({ source, sets }: Recovering): OldDatabase[] {
-  const ctx = findConfiguredContext(source.ctx);
-  if (ctx === undefined) return [];
+export function listLogEndTargets({ source, sets }: Recovering) {
   const plans = sets.map(({ plan }) => plan);
   if (source.options?.points?.at !== 'latest' && !plans.some(({ isToLogEnd }) => isToLogEnd)) return [];
-  const configured = listConfiguredDatabasesWithInvariants(ctx);
-  const restored = plans.flatMap((plan) =>
-    listRdsTargets(plan).flatMap(([component, target]) => {
-      const part = configured.find(({ id }) => id === `${plan.node}/${component}`);
-      return part && target.log ? { part, plan, target, at: Date.parse(target.log.to) } : [];
-    }),
+
+  return plans.flatMap((plan) =>
+    listRdsTargets(plan).flatMap(([component, target]) =>
+      target.log === undefined ? [] : { plan, component, target, at: Date.parse(target.log.to) },
+    ),
   );
+}
+
+function listOldDatabases(recovering: Recovering): OldDatabase[] {
+  const ctx = findConfiguredContext(recovering.source.ctx);
+  const targets = listLogEndTargets(recovering);
+  if (ctx === undefined || targets.length === 0) return [];
+
+  const configured = listConfiguredDatabasesWithInvariants(ctx);
+  const restored = targets.flatMap(({ component, ...old }) => {
+    const part = configured.find(({ id }) => id === `${old.plan.node}/${component}`);
+    return part === undefined ? [] : { ...old, part };
+  });
   const parts = restored.map(({ part }) => part);
   const readers = listReaderSourcePairs(parts, listInvariants(parts)).map(([reader]) => reader);
   return restored.map((each) => ({ ...each, isReader: readers.includes(each.part.id) }));

@@ -1,7 +1,6 @@
 import { catchLedgerholdError } from '#core/errors.ts';
 import { UNMADE_CHECK } from '#core/restore/notes/run.ts';
 import type { RestorePlan } from '#core/restore/plan.ts';
-import { listRdsTargets } from '#core/restore/rds.ts';
 import { mapConcurrent } from '#io/async/map-concurrent.ts';
 import type { PostgresSource } from '#io/postgres/connection.ts';
 import { listUnprotectStatements, runStatement } from '#io/postgres/servers/write-protection.ts';
@@ -19,6 +18,7 @@ import { isWaived } from '../shared/confirmations.ts';
 import { ConditionFailed } from '../shared/run-errors.ts';
 import { resolveSourcesWithSuperuserLogin } from '../shared/sources.ts';
 import { readOrWarn } from '../shared/unread.ts';
+import { listLogEndTargets } from './late-writes.ts';
 
 /**
  * A backup or a log also brings back the write protection of its time, with which no node starts. The comparison is the
@@ -74,13 +74,9 @@ async function makeWritable({ ctx, notes }: RunState, node: RecoveredNode, compo
 }
 
 /** The end of a log has the write protection of the old database. Where only a probe reaches it, the run cannot lift that. */
-export async function inspectProtections(run: RunState, { source, nodes }: Recovering): Promise<Inspection> {
-  const isLatest = source.options?.points?.at === 'latest';
-  const parts = nodes.flatMap((node) =>
-    node.sets
-      .filter(({ plan }) => isLatest || plan.isToLogEnd)
-      .flatMap(({ plan }) => listRdsTargets(plan))
-      .flatMap(([component, { log }]) => (log === undefined ? [] : { node, component })),
+export async function inspectProtections(run: RunState, recovering: Recovering): Promise<Inspection> {
+  const parts = recovering.nodes.flatMap((node) =>
+    listLogEndTargets({ ...recovering, sets: node.sets }).map(({ component }) => ({ node, component })),
   );
 
   await mapConcurrent(isWaived(run, PERMISSIONS_CHECK) ? [] : parts, async ({ node, component }) => {

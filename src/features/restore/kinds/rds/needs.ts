@@ -1,6 +1,7 @@
 import type { RdsSourceFacts } from '#aws/snapshots/describe.ts';
 import type { PresentState } from '#aws/snapshots/groups.ts';
 import { tryRead } from '#core/errors.ts';
+import type { ComponentName } from '#core/names.ts';
 import { addNotices, buildRestoredInstanceName, type RestorePlan, replaceLosses } from '#core/restore/plan.ts';
 import { type ComponentNotice, type Loss, toNotices } from '#core/restore/plan-notices.ts';
 import { listRdsTargets, type RdsTarget } from '#core/restore/rds.ts';
@@ -123,8 +124,7 @@ function findSource(ctx: Context, plan: RestorePlan, { snapshot }: RdsTarget): P
   // A shared snapshot is named after one component, which may have moved to another server since, and be kept.
   const restored = listRdsTargets(plan).flatMap(([name, each]) => (each.snapshot.arn === snapshot.arn ? name : []));
   const component = restored.includes(snapshot.component) ? snapshot.component : (restored[0] ?? snapshot.component);
-  const configured = Object.entries(findSetNode(ctx, plan.network, plan.node)?.components ?? {});
-  const config = configured.find(([name]) => name === component)?.[1] ?? {};
+  const config = findSetNode(ctx, plan.network, plan.node)?.components[component as ComponentName] ?? {};
   return { config, id: config.rds ?? config.rdsCluster ?? snapshot.source };
 }
 

@@ -37,7 +37,7 @@ import {
 } from '../../shared/errors.ts';
 import type { CopyPreview, RestoredCopy } from '../../shared/outcomes.ts';
 import { type RestorableSet, verifyCurrentSet } from '../../shared/planned-set.ts';
-import { assertRestoredPositions, parseReadingOrThrow, type RestoredReading } from '../../shared/reading.ts';
+import { assertRestoredPositions, type RestoredReading, requireReading } from '../../shared/reading.ts';
 import type { ApplyOptions } from '../dump/load/restore.ts';
 
 export interface SnapshotRestoreOptions
@@ -305,13 +305,14 @@ async function checkRestoredPositions(
     const facts = copy && (await queryPositions(component));
     if (copy !== undefined && facts === undefined) positionsUnknown.push(component);
 
-    const lost = findLossInLog(component, to, facts && protocol.positions.read(role, facts));
+    const found = facts && protocol.positions.read(role, facts);
+    const lost = findLossInLog(component, to, found);
     if (lost?.status === 'refused') throw await createLostInLogError(plan, vault, [lost]);
     if (lost !== undefined) lostInLog.push(lost);
 
-    const reading = facts === undefined ? attested : parseReadingOrThrow(component, role, facts, protocol);
-    if (facts !== undefined && reading !== undefined) readings.set(component, reading);
-    restored.push({ component, role, attested, reading });
+    const reading = found && requireReading(component, found);
+    if (reading !== undefined) readings.set(component, reading);
+    restored.push({ component, role, attested, reading: reading ?? attested });
   }
 
   // Missing readings are reported in `positionsUnknown`, so an unknown verdict is not an error then.

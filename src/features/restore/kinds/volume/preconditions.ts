@@ -5,7 +5,7 @@ import { openDecryption } from '#features/shared/decryption.ts';
 import { openPlanVault } from '#features/shared/vaults.ts';
 import { mapConcurrent } from '#io/async/map-concurrent.ts';
 import { parseConnection } from '#io/postgres/connection.ts';
-import { openSession } from '#io/postgres/sessions/session.ts';
+import { openMaintenanceSession } from '#io/postgres/servers/database-server.ts';
 import { parseMajorVersion } from '#io/postgres/tool-folder.ts';
 import { KubectlFailed } from '#io/volumes/errors.ts';
 import { createKubectl } from '#io/volumes/kubectl.ts';
@@ -93,8 +93,7 @@ async function findServerChange(
 
   // The database itself may be lost.
   const askServer = async () => {
-    const connection = { ...parseConnection(source), database: 'postgres' };
-    await using session = await openSession(connection, { environment: ctx.childEnv });
+    await using session = await openMaintenanceSession(parseConnection(source), { environment: ctx.childEnv });
     return await session.queryRows('SELECT host(inet_server_addr()), version()');
   };
   const volume = findConfiguredVolume(node.config, [component]);
