@@ -5,23 +5,28 @@ export const ADMIN_USER = 'ledger-api-user';
 export const OPERATOR_USER = 'operator';
 export const PARTY_HINT = 'acme-validator-1';
 
-const PORTS = {
-  svLedger: 10301,
-  svAdmin: 10302,
-  sequencerPublic: 10303,
-  sequencerAdmin: 10304,
-  mediatorAdmin: 10305,
-  scan: 10306,
-  sv: 10307,
-  orderer: 10308,
-  ledger: 10311,
-  admin: 10312,
-  validator: 10313,
-} as const;
+export const VALIDATOR_PORTS = { ledger: 10311, admin: 10312, validator: 10313 } as const;
 
-export const SCAN_URL = `http://127.0.0.1:${PORTS.scan}`;
-export const SPONSOR_URL = `http://127.0.0.1:${PORTS.sv}`;
-export const VALIDATOR_URL = `http://127.0.0.1:${PORTS.validator}/api/validator`;
+/** The ports of a super validator. The founder has the index 0. */
+export function getSuperValidatorPorts(index: number) {
+  const base = 10300 + 20 * index;
+  return {
+    ledger: base + 1,
+    admin: base + 2,
+    sequencerPublic: base + 3,
+    sequencerAdmin: base + 4,
+    mediatorAdmin: base + 5,
+    scan: base + 6,
+    sv: base + 7,
+    orderer: base + 8,
+  };
+}
+
+export const toUrl = (port: number): string => `http://127.0.0.1:${port}`;
+
+export const SCAN_URL = toUrl(getSuperValidatorPorts(0).scan);
+export const SPONSOR_URL = toUrl(getSuperValidatorPorts(0).sv);
+export const VALIDATOR_URL = `${toUrl(VALIDATOR_PORTS.validator)}/api/validator`;
 
 /** A database on loopback. */
 export interface Database {
@@ -44,36 +49,18 @@ export interface AppSettings {
   readonly deduplicationSeconds?: number | undefined;
 }
 
-const at = (port: number) => ({ address: '127.0.0.1', port });
+export const at = (port: number) => ({ address: '127.0.0.1', port });
 
-const AUTH = { algorithm: 'hs-256-unsafe', audience: AUDIENCE, secret: 'unsafe' };
-const MANUAL_IDENTITY = { 'generate-topology-transactions-and-keys': false, identity: { type: 'manual' } };
-const buildIdentity = (name: string) => ({ identity: { type: 'auto', identifier: { type: 'explicit', name } } });
-const BFT_NETWORK = {
-  'server-endpoint': {
-    ...at(PORTS.orderer),
-    'external-address': '127.0.0.1',
-    'external-port': PORTS.orderer,
-    'external-tls-config': { enabled: false },
-  },
-  'peer-endpoints': [],
-};
-const GLOBAL_DOMAIN = { global: { alias: 'global' } };
+export const AUTH = { algorithm: 'hs-256-unsafe', audience: AUDIENCE, secret: 'unsafe' };
+export const MANUAL_IDENTITY = { 'generate-topology-transactions-and-keys': false, identity: { type: 'manual' } };
+export const buildIdentity = (name: string) => ({ identity: { type: 'auto', identifier: { type: 'explicit', name } } });
+export const GLOBAL_DOMAIN = { global: { alias: 'global' } };
 
 /** By default, a node looks for work every 30 seconds, which would be most of its first start. */
-const AUTOMATION = { 'polling-interval': '10s' };
-
-const INSTANCE_NAMES = {
-  'network-name': 'Splice',
-  'network-favicon-url': 'http://127.0.0.1/favicon.ico',
-  'amulet-name': 'Amulet',
-  'amulet-name-acronym': 'AMT',
-  'name-service-name': 'Amulet Name Service',
-  'name-service-name-acronym': 'ANS',
-};
+export const AUTOMATION = { 'polling-interval': '10s' };
 
 /** JSON is valid HOCON. */
-const formatConfig = (nodes: object, canRepair = false): string =>
+export const formatConfig = (nodes: object, canRepair = false): string =>
   JSON.stringify({
     canton: {
       features: {
@@ -90,7 +77,7 @@ const formatConfig = (nodes: object, canRepair = false): string =>
     },
   });
 
-const buildStorage = ({ port, name, user, password }: Database, schema: string) => ({
+export const buildStorage = ({ port, name, user, password }: Database, schema: string) => ({
   type: 'postgres',
   config: {
     dataSourceClass: 'org.postgresql.ds.PGSimpleDataSource',
@@ -106,7 +93,7 @@ const buildStorage = ({ port, name, user, password }: Database, schema: string) 
   parameters: { 'max-connections': 8, 'migrate-and-start': true },
 });
 
-const buildParticipant = (
+export const buildParticipant = (
   database: Database,
   init: object,
   ledgerPort: number,
@@ -127,7 +114,7 @@ const buildParticipant = (
   parameters: { 'journal-garbage-collection-delay': '24h', 'connect-to-synchronizers-on-startup': connectsAtStart },
 });
 
-const buildParticipantClient = (ledgerPort: number, adminPort: number) => ({
+export const buildParticipantClient = (ledgerPort: number, adminPort: number) => ({
   'admin-api': { 'client-config': at(adminPort), 'auth-config': { type: 'none' } },
   'ledger-api': {
     'client-config': at(ledgerPort),
@@ -135,95 +122,37 @@ const buildParticipantClient = (ledgerPort: number, adminPort: number) => ({
   },
 });
 
-/** Scan exports a party's contracts through the repair service. */
-export const formatSuperValidatorCanton = (locate: (name: string) => Database): string =>
-  formatConfig(
-    {
-      participants: { sv: buildParticipant(locate('participant'), buildIdentity('sv'), PORTS.svLedger, PORTS.svAdmin) },
-      sequencers: {
-        sequencer: {
-          init: MANUAL_IDENTITY,
-          storage: buildStorage(locate('sequencer'), 'sequencer'),
-          'public-api': at(PORTS.sequencerPublic),
-          'admin-api': at(PORTS.sequencerAdmin),
-          sequencer: {
-            type: 'BFT',
-            config: { storage: buildStorage(locate('sequencer'), 'sequencer'), 'initial-network': BFT_NETWORK },
-          },
-        },
-      },
-      mediators: {
-        mediator: {
-          init: MANUAL_IDENTITY,
-          storage: buildStorage(locate('mediator'), 'mediator'),
-          'admin-api': at(PORTS.mediatorAdmin),
-        },
-      },
-    },
-    true,
-  );
-
-export function formatSuperValidatorApps(locate: (name: string) => Database): string {
-  const common = {
-    'participant-client': buildParticipantClient(PORTS.svLedger, PORTS.svAdmin),
-    'splice-instance-names': INSTANCE_NAMES,
-    automation: AUTOMATION,
-  };
-  const scan = {
-    ...common,
-    'is-first-sv': true,
-    'sv-user': ADMIN_USER,
-    storage: buildStorage(locate('scan'), 'scan'),
-    'admin-api': at(PORTS.scan),
-    'synchronizer-nodes': { current: { sequencer: at(PORTS.sequencerAdmin), mediator: at(PORTS.mediatorAdmin) } },
-    'enable-forced-acs-snapshots': true,
-  };
-  const sequencer = {
-    'admin-api': at(PORTS.sequencerAdmin),
-    'internal-api': at(PORTS.sequencerPublic),
-    'external-public-api-url': `http://127.0.0.1:${PORTS.sequencerPublic}`,
-    'sequencer-availability-delay': '0s',
-  };
-  const sv = {
-    ...common,
-    auth: AUTH,
-    'ledger-api-user': ADMIN_USER,
-    'validator-ledger-api-user': ADMIN_USER,
-    'latest-packages-only': true,
-    storage: buildStorage(locate('sv'), 'sv'),
-    'admin-api': at(PORTS.sv),
-    scan: { 'public-url': SCAN_URL, 'internal-url': SCAN_URL },
-    'local-synchronizer-nodes': { current: { sequencer, mediator: { 'admin-api': at(PORTS.mediatorAdmin) } } },
-    domains: GLOBAL_DOMAIN,
-    onboarding: {
-      type: 'found-dso',
-      name: 'sv',
-      'first-sv-reward-weight-bps': 10_000,
-      'is-dev-net': true,
-      // A participant prunes only up to a matching commitment.
-      'acs-commitment-reconciliation-interval': '30s',
-      // The validator buys no traffic.
-      'initial-synchronizer-fees-config': { 'base-rate-burst-amount': 1_000_000_000 },
-    },
-    'onboarding-snapshots': { directory: 'snapshots' },
-    'contact-point': '',
-    'canton-identifier-config': { participant: 'sv', sequencer: 'sv', mediator: 'sv' },
-  };
-  return formatConfig({ 'scan-apps': { scan }, 'sv-apps': { sv } });
-}
-
 /** With a file of identities, the participant creates none of its own, and has the repair service. */
 export function formatParticipant(database: Database, settings: AppSettings, connectsAtStart: boolean): string {
   const isReplacement = settings.identitiesFile !== undefined;
   const init = isReplacement ? MANUAL_IDENTITY : buildIdentity(settings.participantName);
-  const participant = buildParticipant(database, init, PORTS.ledger, PORTS.admin, connectsAtStart);
+  const participant = buildParticipant(database, init, VALIDATOR_PORTS.ledger, VALIDATOR_PORTS.admin, connectsAtStart);
   return formatConfig({ participants: { participant } }, isReplacement);
 }
 
 export const formatConsole = (token: string): string =>
   formatConfig({
-    'remote-participants': { participant: { 'admin-api': at(PORTS.admin), 'ledger-api': at(PORTS.ledger), token } },
+    'remote-participants': {
+      participant: { 'admin-api': at(VALIDATOR_PORTS.admin), 'ledger-api': at(VALIDATOR_PORTS.ledger), token },
+    },
   });
+
+/** What a validator's app has in common with that of a super validator. */
+export const buildValidatorApp = (database: Database, participantName: string, scanUrl: string) => ({
+  auth: AUTH,
+  'ledger-api-user': ADMIN_USER,
+  'validator-wallet-users': [OPERATOR_USER],
+  'latest-packages-only': true,
+  storage: buildStorage(database, 'validator'),
+  'admin-api': at(VALIDATOR_PORTS.validator),
+  'participant-client': buildParticipantClient(VALIDATOR_PORTS.ledger, VALIDATOR_PORTS.admin),
+  'scan-client': { type: 'trust-single', url: scanUrl },
+  'app-instances': {},
+  domains: GLOBAL_DOMAIN,
+  automation: AUTOMATION,
+  'contact-point': '',
+  'canton-identifier-config': { participant: participantName },
+});
 
 export function formatValidatorApp(database: Database, settings: AppSettings): string {
   const {
@@ -242,21 +171,9 @@ export function formatValidatorApp(database: Database, settings: AppSettings): s
     'participant-pruning-schedule': { cron: '/10 * * * * ?', 'max-duration': '9s', retention: `${pruningSeconds}s` },
   };
   const app = {
-    auth: AUTH,
-    'ledger-api-user': ADMIN_USER,
-    'validator-wallet-users': [OPERATOR_USER],
+    ...buildValidatorApp(database, participantName, SCAN_URL),
     'validator-party-hint': partyHint,
-    'latest-packages-only': true,
-    storage: buildStorage(database, 'validator'),
-    'admin-api': at(PORTS.validator),
-    'participant-client': buildParticipantClient(PORTS.ledger, PORTS.admin),
-    'scan-client': { type: 'trust-single', url: SCAN_URL },
-    'app-instances': {},
     onboarding: { 'sv-client': { 'admin-api': { url: SPONSOR_URL } }, secret: onboardingSecret },
-    domains: GLOBAL_DOMAIN,
-    automation: AUTOMATION,
-    'contact-point': '',
-    'canton-identifier-config': { participant: participantName },
     'deduplication-duration': `${deduplicationSeconds ?? 86_400}s`,
     ...migration,
     ...pruning,

@@ -20,32 +20,38 @@ function createService(serviceName: string) {
 const ecs = { services: [createService('participant')], apps: [createService('app')] };
 `;
 
-/** Edits the example app into one for a Splice validator in ECS with the recovery workflow, and deploys it. */
-export async function deployValidatorStack(example: ExampleApp, tokenUrl: string): Promise<void> {
-  const login = `url: '${VALIDATOR_URL}', tokenUrl: '${tokenUrl}', clientId: 'backup'`;
+/** Edits the example app into one with the recovery workflow, for a node whose app at `url` gives its identities. */
+export function useSpliceNode(example: ExampleApp, protocol: string, url: string, tokenUrl: string): void {
+  const login = `url: '${url}', tokenUrl: '${tokenUrl}', clientId: 'backup'`;
   const secret = "new Secret(stack, 'Client', { generateSecretString: { excludePunctuation: true } })";
   example.requestProtection();
   example.edit('import { Topic }', "import { Secret } from 'aws-cdk-lib/aws-secretsmanager';\n$&");
+  example.edit("network: 'acme',", '$& recoveryWorkflow: true,');
+  example.edit("name: 'canton-1',", `name: '${NODE}', settings: { vpc: ${JSON.stringify(EMULATED_VPC)} },`);
+  example.edit("protocol: 'canton',", `protocol: '${protocol}', identities: { ${login}, clientSecret: ${secret} },`);
+}
+
+/** Deploys the stack of a Splice validator in ECS. */
+export async function deployValidatorStack(example: ExampleApp, tokenUrl: string): Promise<void> {
+  useSpliceNode(example, 'splice', VALIDATOR_URL, tokenUrl);
   const ecsNames = 'Cluster, ContainerImage, FargateService, FargateTaskDefinition';
   example.edit('import { Topic }', `import { ${ecsNames} } from 'aws-cdk-lib/aws-ecs';\n$&`);
   example.edit('const backup =', `${SERVICES}$&`);
   example.edit('probe: { vpc },', '$& deployment: { ecs },');
-  example.edit("network: 'acme',", '$& recoveryWorkflow: true,');
-  example.edit("name: 'canton-1',", `name: '${NODE}', settings: { vpc: ${JSON.stringify(EMULATED_VPC)} },`);
-  example.edit("protocol: 'canton',", `protocol: 'splice', identities: { ${login}, clientSecret: ${secret} },`);
   example.edit('{ participant, app }', "{ participant, 'validator-app': app }");
   await example.deploy();
 }
 
-/** Creates a component's empty database, and a port through which a node reaches it. */
+/** Creates an empty database on a component's instance, and a port through which a node reaches it. */
 export async function createDatabase(
   example: ExampleApp,
   component: Component,
   stack: AsyncDisposableStack,
+  name: string = component,
 ): Promise<Database> {
-  await queryInstance(example, component, `CREATE DATABASE ${component}`, 'postgres');
+  await queryInstance(example, component, `CREATE DATABASE ${name}`, 'postgres');
 
   const { host, user, password } = await example.readLogin(component);
   const { port } = stack.use(await startForwarder(example.ministack, host));
-  return { port, name: component, user, password };
+  return { port, name, user, password };
 }

@@ -10,20 +10,26 @@ import { followServices } from './ecs.ts';
 import { onboardUsers, onboardValidator, type Site } from './site.ts';
 import type { SuperValidator } from './super-validator.ts';
 import { startTokenServer } from './token-server.ts';
+import type { Validator } from './validator.ts';
 
 /** A validator on RDS and in ECS, with its deployed backups. */
 export interface RdsSite extends Site {
+  readonly validator: Validator;
   readonly example: ExampleApp;
   readonly console: ParticipantConsole;
 }
 
 /** Starts an emulator that enforces IAM, and deploys the databases and the construct. */
-export async function deployAccount(python: string, stack: AsyncDisposableStack): Promise<ExampleApp> {
+export async function deployAccount(
+  python: string,
+  stack: AsyncDisposableStack,
+  deploy = deployValidatorStack,
+): Promise<ExampleApp> {
   const ministack = await startMinistack(python, { enforced: true, postgres: await findPostgres() });
   stack.defer(() => ministack.stop());
 
   const example = await ExampleApp.prepare(ministack);
-  await deployValidatorStack(example, stack.use(await startTokenServer()).url);
+  await deploy(example, stack.use(await startTokenServer()).url);
   return example;
 }
 
@@ -48,13 +54,13 @@ export async function openRdsSite(
     witness,
     console: createConsole(programs, folder),
     connect: (component: Component) => example.connect(component, component),
-    backUp: (...options) => backUp(example, options),
+    backUp: (...options) => backUpByWorkflow(example, options),
     ...(await onboardUsers()),
   };
 }
 
 /** Starts the deployed backup workflow, and waits for it. */
-async function backUp(example: ExampleApp, options: readonly string[]): Promise<Backup> {
+export async function backUpByWorkflow(example: ExampleApp, options: readonly string[]): Promise<Backup> {
   const startedAt = performance.now();
   const result = await example.runOnCall('backup', '--node', NODE, ...options);
   if (result.ok !== true) throw new Error(`the backup has failed: ${JSON.stringify(result)}`);

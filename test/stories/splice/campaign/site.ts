@@ -13,7 +13,7 @@ import { callUntilAccepted } from './wallet-api.ts';
 
 /** A validator with its backups, its users and a client. */
 export interface Site {
-  readonly validator: Validator;
+  readonly validator: Pick<Validator, 'start' | 'kill'>;
   readonly witness: SuperValidator;
   readonly client: PaymentClient;
   /** Those who have a wallet now. */

@@ -1,0 +1,163 @@
+import { execFile } from 'node:child_process';
+import { join } from 'node:path';
+import { promisify } from 'node:util';
+import { expect } from '@jest/globals';
+import { RecoverJson } from '#protocols/canton/splice/disaster/json.ts';
+import { parseParticipantId } from '#protocols/canton/splice/disaster/participant-ids.ts';
+import type { ExampleApp } from '#test/support/emulators/example-app.ts';
+import type { SeededRandom } from '#test/support/seeded-random.ts';
+import { queryInstance } from '../../campaign/rds/instances.ts';
+import { recoverByWorkflow } from '../../campaign/rds/workflow.ts';
+import { expectBalancesOfScan } from '../campaign/checks.ts';
+import { type Database, OPERATOR_USER, SCAN_URL, VALIDATOR_URL } from '../campaign/config.ts';
+import type { Programs } from '../campaign/daemon.ts';
+import { createDatabase, NODE } from '../campaign/deployment.ts';
+import { backUpByWorkflow } from '../campaign/rds-site.ts';
+import type { Recovered } from '../campaign/restore.ts';
+import { expectToSurvive } from '../campaign/rounds.ts';
+import { backUpUnderPayments, onboardUsers, type Site } from '../campaign/site.ts';
+import type { SuperValidator } from '../campaign/super-validator.ts';
+import { Validator } from '../campaign/validator.ts';
+import { readBalance } from '../campaign/wallet-api.ts';
+import { createWorkplace, KEY, type Workplace } from '../campaign/workplace.ts';
+import { voteOnPrice, voteOut, waitForPriceVote } from './governance.ts';
+import { LAYOUT, OWN_INDEX, OWN_NAME, OWN_SCAN_URL, OWN_SV_API, type OwnNode } from './network.ts';
+
+/** The fourth super validator, whose databases are dumped and also get RDS snapshots. */
+export interface SuperValidatorSite extends Site {
+  readonly example: ExampleApp;
+  readonly dumps: Workplace;
+}
+
+const toSource = ({ user, password, port, name }: Database) => ({
+  url: `postgres://${user}:${encodeURIComponent(password)}@127.0.0.1:${port}/${name}`,
+});
+
+/** The node must be ready. */
+export async function openSite(
+  example: ExampleApp,
+  witness: SuperValidator,
+  { processes, locate }: OwnNode,
+  folder: string,
+): Promise<SuperValidatorSite> {
+  const components = Object.fromEntries(
+    [...LAYOUT].map(([name, { component, role }]) => [component, { role, postgres: toSource(locate(name)) }]),
+  );
+  const dumps = await createWorkplace(join(folder, 'dumps'), { protocol: 'splice-sv', url: OWN_SV_API, components });
+  return {
+    example,
+    dumps,
+    witness,
+    validator: processes,
+    connect: (instance) => example.connect(instance, instance === 'app' ? 'validator' : instance),
+    backUp: (...options) => dumps.backUp(...options),
+    ...(await onboardUsers()),
+  };
+}
+
+async function dropDatabases({ example }: SuperValidatorSite): Promise<void> {
+  for (const [name, { instance }] of LAYOUT)
+    await queryInstance(example, instance, `DROP DATABASE ${name} WITH (FORCE)`, 'postgres');
+}
+
+/** The others commit a vote while the node is down. It must learn of that vote, and then cast one itself. */
+async function expectToCatchUp(
+  site: SuperValidatorSite,
+  random: SeededRandom,
+  name: string,
+  recover: (set: string) => Promise<Recovered>,
+): Promise<void> {
+  const backup = await backUpUnderPayments(site, random);
+  let missed = 0;
+  await expectToSurvive(site, backup, {
+    name: `super validator from ${name}`,
+    async destroy() {
+      await dropDatabases(site);
+      missed = await voteOnPrice(0);
+      await waitForPriceVote(SCAN_URL, missed);
+    },
+    recover: () => recover(backup.set.replace(/^.*\//, '')),
+  });
+
+  await waitForPriceVote(OWN_SCAN_URL, missed);
+  await waitForPriceVote(SCAN_URL, await voteOnPrice(OWN_INDEX));
+}
+
+export const recoverFromDumps = (site: SuperValidatorSite, random: SeededRandom): Promise<void> =>
+  expectToCatchUp(site, random, 'dumps', () => site.dumps.recover({ [`start-${NODE}`]: () => site.validator.start() }));
+
+export function recoverFromSnapshots(site: SuperValidatorSite, random: SeededRandom): Promise<void> {
+  const { example, validator } = site;
+  const onRds = { ...site, backUp: (...options: readonly string[]) => backUpByWorkflow(example, options) };
+
+  return expectToCatchUp(onRds, random, 'RDS snapshots', async (set) => {
+    const steps: string[] = [];
+    const { plan, result } = await recoverByWorkflow(example, { node: NODE, set }, async (step, report) => {
+      steps.push(step);
+      if (step === `start-${NODE}`) return validator.start();
+      // The node is down, and no DAR or key is ever added.
+      if (![`stop-${NODE}`, `additions-${NODE}`].includes(step))
+        throw new Error(`the recovery waits at an unexpected step: ${JSON.stringify(report)}`);
+    });
+    const notices = [...(plan.notices ?? []), ...(result.notices ?? [])];
+    return { steps, facts: [], wallets: result.wallets, notices, mayPayTwice: false };
+  });
+}
+
+/** Follows "If no database can be restored" in docs/protocols/splice-sv.md, up to the new validator's start. */
+async function createHeir(site: SuperValidatorSite, programs: Programs, stack: AsyncDisposableStack) {
+  const { example, dumps } = site;
+  const extracted = await dumps.run(['restore', '--node', NODE, '--only', 'identities', '--to', 'sv.json', ...KEY]);
+  expect(extracted).toMatchObject({ exit: 0 });
+  const extract = 'umask 077 && jq .identities.participant sv.json > participant.json';
+  await promisify(execFile)('sh', ['-c', extract], { cwd: dumps.folder });
+
+  const databases = {
+    participant: await createDatabase(example, 'participant', stack),
+    app: await createDatabase(example, 'app', stack, 'validator'),
+  };
+  const components = {
+    participant: { postgres: toSource(databases.participant) },
+    'validator-app': { postgres: toSource(databases.app) },
+  };
+  const heir = await createWorkplace(join(dumps.folder, 'heir'), {
+    protocol: 'splice',
+    url: VALIDATOR_URL,
+    components,
+  });
+  const options = ['--from', '../participant.json', '--party-hint', OWN_NAME, '--to', 'identities.json', '--json'];
+  const printed = await heir.run(['splice', 'recover', ...options]);
+  expect(printed).toMatchObject({ exit: 0 });
+
+  // These are the settings that the printed options of `start.sh` make.
+  const advice = RecoverJson.parse(JSON.parse(printed.stdout));
+  const participantName = parseParticipantId(advice.participant).name;
+  const settings = { onboardingSecret: '', participantName, partyHint: advice.partyHint, identitiesFile: advice.file };
+  return { advice, validator: stack.use(new Validator(programs, heir.folder, databases, settings)) };
+}
+
+/** The super validator is gone afterwards. */
+export async function recoverCoins(
+  site: SuperValidatorSite,
+  random: SeededRandom,
+  programs: Programs,
+  stack: AsyncDisposableStack,
+): Promise<void> {
+  const coins = await readBalance(OPERATOR_USER);
+  await expectToSurvive(site, await backUpUnderPayments(site, random), {
+    name: 'coins of a super validator from its identities',
+    destroy: () => dropDatabases(site).then(() => voteOut(OWN_NAME, [1, 2])),
+    async recover() {
+      const { advice, validator } = await createHeir(site, programs, stack);
+      await validator.start();
+
+      const { wallets, notices } = advice;
+      const mayPayTwice = notices.some(({ code }) => code === 'DUPLICATE_PAYMENTS');
+      return { steps: [], facts: [], wallets, notices, mayPayTwice };
+    },
+  });
+
+  // Rewards may have added to them.
+  expect(await readBalance(OPERATOR_USER)).toBeGreaterThanOrEqual(coins);
+  await expectBalancesOfScan(site);
+}
