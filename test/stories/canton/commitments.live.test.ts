@@ -9,6 +9,7 @@ import { runCli } from '../../support/cli/cli.ts';
 import { pollUntilDefined } from '../../support/processes.ts';
 import { recover } from '../../support/restore/recover.ts';
 import { connectPostgres } from '../../support/sets/demo-network.ts';
+import { countPeriods, type PeriodState } from './campaign/commitments.ts';
 import { DAR, DATABASES } from './driver.ts';
 import { openRealDriver } from './real-driver.ts';
 
@@ -18,7 +19,6 @@ const program = process.env['LEDGERHOLD_CANTON'];
 const TIME_LIMIT_MS = 40 * 60_000;
 
 const PARTICIPANTS = ['bank', 'shop'];
-const STATES = { matched: 2, mismatched: 3 };
 
 const CONFIG = {
   network: 'acme',
@@ -69,11 +69,13 @@ async function pruneRecoverAndPurge(): Promise<void> {
     };
     return pollUntilDefined(advance, what, 2000);
   };
-  const waitForPeriods = async (state: keyof typeof STATES, nodes = PARTICIPANTS, after = Date.now()) => {
-    const sql = `SELECT FROM par_outstanding_acs_commitments
-      WHERE matching_state = ${STATES[state]} AND to_inclusive > ${after * 1000} OFFSET 1`;
-    for (const node of nodes)
-      await advanceUntil(async () => (await query(node, sql)).rows[0], `two ${state} periods of ${node}`);
+  const waitForPeriods = async (state: PeriodState, nodes = PARTICIPANTS, after = Date.now()) => {
+    for (const node of nodes) {
+      const client = await connectPostgres(server.url(node));
+      await using _client = { [Symbol.asyncDispose]: () => client.end() };
+      const findTwo = async () => (await countPeriods(client, state, after * 1000)) >= 2 || undefined;
+      await advanceUntil(findTwo, `two ${state} periods of ${node}`);
+    }
   };
   const shareContract = async () => {
     await canton.useDar();

@@ -3,6 +3,8 @@ export interface NetworkPlan {
   readonly name: string;
   /** The database that holds the orderer's tables. */
   readonly ordererDatabase: 'own' | 'sequencer';
+  /** The `bin/canton` that founds it. Default: `LEDGERHOLD_CANTON`. */
+  readonly founder?: string;
 }
 
 /** Every network has the same 21 ports of 127.0.0.1, because its databases store the sequencer's address. */
@@ -102,5 +104,5 @@ function formatNode(
 
 export function formatStorage(login: string): string {
   const source = 'dataSourceClass = "org.postgresql.ds.PGSimpleDataSource"';
-  return `{ type = postgres, config { ${source}, properties { serverName = "127.0.0.1", ${login} } } }`;
+  return `{ type = postgres, parameters.migrate-and-start = true, config { ${source}, properties { serverName = "127.0.0.1", ${login} } } }`;
 }

@@ -5,21 +5,29 @@ import { pollUntilDefined } from '#test/support/processes.ts';
 const OWN_ID = `SELECT internal_id FROM lapi_string_interning, common_node_id
   WHERE external_string = 'n|' || identifier || '::' || namespace`;
 
-/** The ends of the periods that a counterparty has matched, up to protocol version 35 and after it. Canton 3.5 lacks the second table. */
-const MATCHES = {
-  par_outstanding_acs_commitments: 'matching_state = 2',
-  par_acs_commitment_period_match: `participant_id NOT IN (${OWN_ID})`,
-};
+const OF_COUNTERPARTY = `participant_id NOT IN (${OWN_ID})`;
 
-async function hasMatchAfter(client: Client, micros: number): Promise<boolean> {
-  for (const [table, isMatch] of Object.entries(MATCHES)) {
+/** Where the periods in each state are, up to protocol version 35 and after it. Canton 3.5 lacks the second table. */
+const PERIODS = {
+  matched: { par_outstanding_acs_commitments: 'matching_state = 2', par_acs_commitment_period_match: OF_COUNTERPARTY },
+  mismatched: {
+    par_outstanding_acs_commitments: 'matching_state = 3',
+    par_acs_commitment_period_mismatch: OF_COUNTERPARTY,
+  },
+};
+export type PeriodState = keyof typeof PERIODS;
+
+/** How many periods with a counterparty are in `state`, and end after `micros`. */
+export async function countPeriods(client: Client, state: PeriodState, micros: number): Promise<number> {
+  let count = 0;
+  for (const [table, isInState] of Object.entries(PERIODS[state])) {
     const { rowCount: tables } = await client.query('SELECT FROM pg_tables WHERE tablename = $1', [table]);
     if (tables === 0) continue;
 
-    const { rowCount } = await client.query(`SELECT FROM ${table} WHERE ${isMatch} AND to_inclusive > $1`, [micros]);
-    if (rowCount !== 0) return true;
+    const { rows } = await client.query(`SELECT FROM ${table} WHERE ${isInState} AND to_inclusive > $1`, [micros]);
+    count += rows.length;
   }
-  return false;
+  return count;
 }
 
 /**
@@ -34,7 +42,7 @@ export async function waitForMatchingCommitments(
 
   for (const connect of participants) {
     const client = await connect();
-    const probe = async () => (await hasMatchAfter(client, now)) || advance().then(() => undefined);
+    const probe = async () => (await countPeriods(client, 'matched', now)) > 0 || advance().then(() => undefined);
     try {
       await pollUntilDefined(probe, 'matching ACS commitments', 4000);
     } finally {

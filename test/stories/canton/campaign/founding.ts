@@ -19,10 +19,10 @@ export async function foundNetwork<Server extends DatabaseServer>(
 ): Promise<Network<Server>> {
   await mkdir(folder);
   await using stack = new AsyncDisposableStack();
-  const network = stack.use(openNetwork(plan, { program: CANTON ?? '', folder, getServer }));
+  const network = stack.use(openNetwork(plan, { program: plan.founder ?? CANTON ?? '', folder, getServer }));
   for (const role of network.roles) await createDatabase(getServer(role), network.getName(role));
 
-  const saved = SAVED_NETWORKS && join(SAVED_NETWORKS, plan.ordererDatabase);
+  const saved = plan.founder === undefined && SAVED_NETWORKS && join(SAVED_NETWORKS, plan.ordererDatabase);
   if (saved && existsSync(saved)) {
     for (const role of network.roles) await loadDatabase(getServer(role), network.getName(role), join(saved, role));
   } else {

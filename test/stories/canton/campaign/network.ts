@@ -39,6 +39,8 @@ export interface Network<Server extends DatabaseServer = DatabaseServer> extends
   getServer(role: Role): Server;
   /** Takes effect when the process starts again. */
   replaceServers(replace: (server: Server) => Server): void;
+  /** Takes another `bin/canton`, when the process starts again. */
+  install(program: string): void;
   getHealthUrl(role: NodeRole): string;
   /** A participant starts without connecting. Nodes that run are left alone. */
   start(roles: readonly NodeRole[]): Promise<void>;
@@ -87,6 +89,7 @@ export function openNetwork<Server extends DatabaseServer>(
   const roles: readonly Role[] = hasOwnOrderer ? [...NODE_ROLES, 'cantonbft'] : NODE_ROLES;
   const starts = createStopwatch();
   let findServer = getServer;
+  let installed = program;
   let canton: CantonConsole | undefined;
   let serial: Serial = 0;
   let parties = 0;
@@ -110,7 +113,7 @@ export function openNetwork<Server extends DatabaseServer>(
         configFile,
         formatLiveConfig(plan, (role) => findServer(role).login),
       );
-      canton = startConsole(program, configFile, folder);
+      canton = startConsole(installed, configFile, folder);
     }
     for (const role of NODE_ROLES) if (wanted.includes(role)) await run(`start ${getName(role, of)}`);
   }
@@ -153,6 +156,9 @@ export function openNetwork<Server extends DatabaseServer>(
     replaceServers(replace) {
       const findEarlier = findServer;
       findServer = (role) => replace(findEarlier(role));
+    },
+    install(other) {
+      installed = other;
     },
     getHealthUrl: (role) => `http://127.0.0.1:${getPorts(role, serial).health}/health`,
     start: (wanted) => starts.measure(() => start(wanted)),
