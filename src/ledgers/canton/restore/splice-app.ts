@@ -13,8 +13,8 @@ import type { SpliceNode } from '#protocols/canton/splice/schema.ts';
 
 const getAppUrl = ({ config }: RecoveredNode): string | undefined => (config as SpliceNode | undefined)?.identities.url;
 
-/** An app that has just been started may not listen yet. */
-const LISTEN_SECONDS = 10;
+/** An app connects to its database and migrates it before it listens. That took over ten seconds on a busy machine. */
+const LISTEN_SECONDS = 60;
 
 /** An app that fails to start keeps its database connections, so only its readiness shows that its wallets work. */
 export const buildReadinessStep = (node: RecoveredNode, checksOnly: boolean): Step => ({
