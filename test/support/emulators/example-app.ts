@@ -90,6 +90,11 @@ export class ExampleApp {
   /** Deploys the stacks of `source`, and assumes the on-call role, which is new if the stack is. */
   async deploy(stacks = '--all'): Promise<void> {
     await this.runCdk('deploy', stacks, '--require-approval', 'never');
+    await this.signIn();
+  }
+
+  /** The credentials of the on-call role expire after an hour. */
+  async signIn(): Promise<void> {
     this.onCall = await this.assumeRole(/^OnCall/);
   }
 

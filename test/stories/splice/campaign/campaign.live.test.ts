@@ -52,6 +52,7 @@ jest.setTimeout(40 * 60_000);
       // One validator lives through all rounds. A failed check costs only its own round.
       beforeEach(async () => {
         if (!(await isAppReady())) throw new Error('an earlier round has not brought the validator back');
+        await site.example.signIn();
       });
 
       test('from snapshots, after the loss of both databases', () => loseTables(site, random, BOTH));

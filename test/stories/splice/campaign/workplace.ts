@@ -12,6 +12,9 @@ import type { Recovered } from './restore.ts';
 
 export const KEY = ['--identity', 'identity.txt'];
 
+/** These are about the test's vault, login and storage, and say nothing about one backup. */
+const ABOUT_THE_SETUP = / is on the node’s own host:|\(auth: unsafe\)|^the vault has no data of /;
+
 /** A folder with a config, its keys and its vault. */
 export interface Workplace {
   readonly folder: string;
@@ -21,7 +24,7 @@ export interface Workplace {
   recover(operator: Operator): Promise<Recovered>;
 }
 
-interface NodeSettings {
+export interface NodeSettings {
   readonly protocol: 'splice' | 'splice-sv';
   /** Of the app that gives the identities. */
   readonly url: string;
@@ -55,7 +58,7 @@ export async function createWorkplace(
       if (exit !== 0) throw new Error(`the backup has failed:\n${stdout}${stderr}`);
 
       const { set, verdict, warnings } = SetBackupJson.parse(JSON.parse(stdout));
-      const ofBackup = warnings.filter((warning) => !warning.includes(' is on the node’s own host:'));
+      const ofBackup = warnings.filter((warning) => !ABOUT_THE_SETUP.test(warning));
       return { set, verdict, warnings: ofBackup, seconds: Math.round((performance.now() - startedAt) / 1000) };
     },
     async recover(operator) {

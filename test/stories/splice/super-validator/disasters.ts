@@ -19,7 +19,7 @@ import { backUpUnderPayments, onboardUsers, type Site } from '../campaign/site.t
 import type { SuperValidator } from '../campaign/super-validator.ts';
 import { Validator } from '../campaign/validator.ts';
 import { readBalance } from '../campaign/wallet-api.ts';
-import { createWorkplace, KEY, type Workplace } from '../campaign/workplace.ts';
+import { createWorkplace, KEY, type NodeSettings, type Workplace } from '../campaign/workplace.ts';
 import { voteOnPrice, voteOut, waitForPriceVote } from './governance.ts';
 import { LAYOUT, OWN_INDEX, OWN_NAME, OWN_SCAN_URL, OWN_SV_API, type OwnNode } from './network.ts';
 
@@ -29,26 +29,44 @@ export interface SuperValidatorSite extends Site {
   readonly dumps: Workplace;
 }
 
-const toSource = ({ user, password, port, name }: Database) => ({
-  url: `postgres://${user}:${encodeURIComponent(password)}@127.0.0.1:${port}/${name}`,
-});
+/** A config may hold no password, so each address is in a variable that has its component's name. */
+function openWorkplace(
+  folder: string,
+  node: Omit<NodeSettings, 'components'>,
+  databases: readonly { readonly component: string; readonly role: string; readonly database: Database }[],
+): Promise<Workplace> {
+  const components: Record<string, object> = {};
+  const env: NodeJS.ProcessEnv = {};
+  for (const { component, role, database } of databases) {
+    const { user, password, port, name } = database;
+    const variable = component.replace('-', '_').toUpperCase();
+    components[component] = { role, postgres: { url: { env: variable } } };
+    env[variable] = `postgres://${user}:${encodeURIComponent(password)}@127.0.0.1:${port}/${name}`;
+  }
+  return createWorkplace(folder, { ...node, components }, env);
+}
+
+/** With a new vault in `folder`. */
+export const openDumps = (folder: string, { locate }: OwnNode): Promise<Workplace> =>
+  openWorkplace(
+    folder,
+    { protocol: 'splice-sv', url: OWN_SV_API },
+    [...LAYOUT].map(([name, placement]) => ({ ...placement, database: locate(name) })),
+  );
 
 /** The node must be ready. */
 export async function openSite(
   example: ExampleApp,
   witness: SuperValidator,
-  { processes, locate }: OwnNode,
+  node: OwnNode,
   folder: string,
 ): Promise<SuperValidatorSite> {
-  const components = Object.fromEntries(
-    [...LAYOUT].map(([name, { component, role }]) => [component, { role, postgres: toSource(locate(name)) }]),
-  );
-  const dumps = await createWorkplace(join(folder, 'dumps'), { protocol: 'splice-sv', url: OWN_SV_API, components });
+  const dumps = await openDumps(join(folder, 'dumps'), node);
   return {
     example,
     dumps,
     witness,
-    validator: processes,
+    validator: node.processes,
     connect: (instance) => example.connect(instance, instance === 'app' ? 'validator' : instance),
     backUp: (...options) => dumps.backUp(...options),
     ...(await onboardUsers()),
@@ -116,15 +134,10 @@ async function createHeir(site: SuperValidatorSite, programs: Programs, stack: A
     participant: await createDatabase(example, 'participant', stack),
     app: await createDatabase(example, 'app', stack, 'validator'),
   };
-  const components = {
-    participant: { postgres: toSource(databases.participant) },
-    'validator-app': { postgres: toSource(databases.app) },
-  };
-  const heir = await createWorkplace(join(dumps.folder, 'heir'), {
-    protocol: 'splice',
-    url: VALIDATOR_URL,
-    components,
-  });
+  const heir = await openWorkplace(join(dumps.folder, 'heir'), { protocol: 'splice', url: VALIDATOR_URL }, [
+    { component: 'participant', role: 'participant', database: databases.participant },
+    { component: 'validator-app', role: 'validator-app', database: databases.app },
+  ]);
   const options = ['--from', '../participant.json', '--party-hint', OWN_NAME, '--to', 'identities.json', '--json'];
   const printed = await heir.run(['splice', 'recover', ...options]);
   expect(printed).toMatchObject({ exit: 0 });

@@ -1,7 +1,7 @@
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterAll, beforeAll, describe, jest, test } from '@jest/globals';
+import { afterAll, beforeAll, beforeEach, describe, jest, test } from '@jest/globals';
 import { assertNothingDenied } from '#scripts/demo-aws/check-permissions.ts';
 import { describeWithEmulator } from '#test/support/emulators/emulator.ts';
 import { createSeriesRandom } from '../../campaign/moments.ts';
@@ -43,6 +43,7 @@ jest.setTimeout(60 * 60_000);
         await node.processes.start();
         site = await openSite(example, witness, node, folder);
       });
+      beforeEach(() => site.example.signIn());
       afterAll(() => stack.disposeAsync());
 
       test('from dumps, in a network that has gone on without it', () => recoverFromDumps(site, random));
