@@ -12,7 +12,7 @@ export interface Destinations extends AsyncDisposable {
   /** In the plan's order. */
   readonly all: readonly TargetDatabase[];
   groupByServer(): ReadonlyMap<DatabaseServer, readonly TargetDatabase[]>;
-  /** Locks out other restores of the node, and ends the statements that a killed one has left. Rejects with `RestoreRunning`. */
+  /** Locks out other restores of these databases, and ends the statements that a killed one has left. Rejects with `RestoreRunning`. */
   lock(): Promise<void>;
   close(): Promise<void>;
 }
@@ -43,11 +43,10 @@ export async function openDestinations(plan: RestorePlan, options: DestinationOp
       all,
       groupByServer: () => Map.groupBy(all, ({ server }) => server),
       lock: async () => {
-        // Several users of one server have a connection each, but only one of them can take the lock.
-        for (const server of new Map(
-          all.map((destination) => [destination.target.server, destination.server]),
-        ).values()) {
-          if (!(await server.tryLock(`restore ${plan.network}/${plan.node}`))) throw new RestoreRunning(plan.node);
+        // A lock for the whole node could meet itself, because two users or two addresses can lead to one server.
+        for (const { server, component } of all) {
+          const name = `restore ${plan.network}/${plan.node}/${component.component}`;
+          if (!(await server.tryLock(name))) throw new RestoreRunning(plan.node);
         }
         for (const destination of all) {
           const state = await queryNextRestoreStep(destination);
