@@ -55,7 +55,8 @@ async function listSuperValidators(): Promise<Map<string, string>> {
 export async function voteOut(name: string, voters: readonly number[]): Promise<void> {
   const parties = await listSuperValidators();
   const dsoAction = { tag: 'SRARC_OffboardSv', value: { sv: parties.get(name) } };
-  const [url, description] = [SCAN_URL, 'It has lost its databases.'];
+  const url = SCAN_URL;
+  const description = 'It has lost its databases.';
   await call(`${toAdminApi(0)}/voterequest/create`, 'POST', {
     requester: parties.get('sv'),
     action: { tag: 'ARC_DsoRules', value: { dsoAction } },
