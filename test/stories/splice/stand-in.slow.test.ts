@@ -107,25 +107,35 @@ describeWithPostgres('a Splice validator whose app does not get ready', () => {
     });
   });
 
-  test.each([
-    ['if this machine cannot reach the app, the recovery finishes and says so', Number.POSITIVE_INFINITY, true],
-    ['an app that listens long after it has connected to its database is still checked', 15_000, false],
-  ])('%s', async (_, silenceMs, isUnchecked) => {
+  test('if this machine cannot reach the app, the recovery finishes and says so', async () => {
+    const { compose, audience } = standIn.driver;
+    await using closed = await serve((request) => request.socket.destroy());
+    await operator.configure({
+      deployment: { commands: { dir: compose.dir, start: compose.start, stop: './stop.sh' } },
+      identities: { url: closed.origin, auth: { unsafe: { user: 'ledger-api-user', audience } } },
+    });
+    expect(await restore()).toMatchObject({
+      code: 'RECOVERED',
+      after: expect.arrayContaining([expect.stringContaining('readiness of the app of validator-1 was not checked')]),
+    });
+  });
+
+  test('an app that listens long after it has connected to its database is still checked', async () => {
     const { compose } = standIn.driver;
     let askedAt: number | undefined;
     await using late = await serve((request, response) => {
-      const isListening = performance.now() - (askedAt ??= performance.now()) > silenceMs;
-      if (isListening) response.end();
+      askedAt ??= performance.now();
+      if (performance.now() - askedAt > 15_000) response.end();
       else request.socket.destroy();
     });
     await operator.configure({
       deployment: { commands: { dir: compose.dir, start: compose.start, stop: './stop.sh' } },
       identities: withoutKeys(late.origin),
     });
-
-    const { code, after } = await restore();
-    const saysSo = String(after).includes('readiness of the app of validator-1 was not checked');
-    expect({ code, saysSo }).toEqual({ code: 'RECOVERED', saysSo: isUnchecked });
+    expect(await restore()).toMatchObject({
+      code: 'RECOVERED',
+      after: expect.not.arrayContaining([expect.stringContaining('readiness of the app of validator-1 was not')]),
+    });
   });
 
   test('the Helm values of `splice recover` move the parties on both attempts, and the app starts without them', async () => {
