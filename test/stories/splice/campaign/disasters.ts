@@ -10,7 +10,7 @@ import { NODE } from './deployment.ts';
 import { addDar, addDarAgain, countDarContracts } from './late-dar.ts';
 import { onboardAgain } from './onboard-again.ts';
 import type { RdsSite } from './rds-site.ts';
-import { restoreDatabases } from './restore.ts';
+import { restoreDatabases, selectSet } from './restore.ts';
 import { dropTables, expectToSurvive } from './rounds.ts';
 import { backUpUnderPayments } from './site.ts';
 
@@ -18,8 +18,6 @@ export const BOTH: readonly Component[] = ['participant', 'app'];
 
 /** Splice's example has 48 hours. */
 const PRUNING_SECONDS = 60;
-
-const selectSet = ({ set }: Backup) => ({ set: set.replace(/^.*\//, '') });
 
 const restoreBackup = (site: RdsSite, backup: Backup) => restoreDatabases(site, selectSet(backup));
 

@@ -2,6 +2,7 @@ import { expect } from '@jest/globals';
 import type { WorkflowInput, WorkflowReport } from '#core/restore/workflow.ts';
 import { queryInstance } from '../../campaign/rds/instances.ts';
 import { recoverByWorkflow } from '../../campaign/rds/workflow.ts';
+import type { Backup } from '../../campaign/rounds.ts';
 import { NODE } from './deployment.ts';
 import type { RdsSite } from './rds-site.ts';
 import { describeCheckTimes } from './run-record.ts';
@@ -16,6 +17,9 @@ export interface Recovered extends WalletAdvice {
   /** Whether it has said, before the node started, that a repeated request may be paid again. */
   readonly mayPayTwice: boolean;
 }
+
+/** The workflow takes a backup's number without its node. */
+export const selectSet = ({ set }: Backup) => ({ set: set.replace(/^.*\//, '') });
 
 /** Recovers the databases with the workflow, and performs its manual steps. */
 export async function restoreDatabases(

@@ -96,11 +96,11 @@ export const requestOnboardingSecret = (): Promise<string> =>
   post(`${SPONSOR_URL}/api/sv/v0/devnet/onboard/validator/prepare`);
 
 /** The coins of each party, as the network knows them now. A party without coins is left out. */
-export async function readHoldings(parties: readonly string[], scanUrl = SCAN_URL): Promise<Map<string, number>> {
-  const snapshot = JSON.parse(await post(`${scanUrl}/api/scan/v0/state/acs/force`));
+export async function readHoldings(parties: readonly string[]): Promise<Map<string, number>> {
+  const snapshot = JSON.parse(await post(`${SCAN_URL}/api/scan/v0/state/acs/force`));
   const request = { ...snapshot, owner_party_ids: parties };
   const { summaries }: { summaries: Record<'party_id' | 'total_coin_holdings', string>[] } = JSON.parse(
-    await post(`${scanUrl}/api/scan/v0/holdings/summary`, request),
+    await post(`${SCAN_URL}/api/scan/v0/holdings/summary`, request),
   );
   return new Map(summaries.map((each) => [each.party_id, Number(each.total_coin_holdings)]));
 }

@@ -6,11 +6,10 @@ import { generateSigningKeyFile } from '#local/keys/key-file-signer.ts';
 import { type CliResult, runCli } from '#test/support/cli/cli.ts';
 import { type Operator, recover } from '#test/support/restore/recover.ts';
 import type { Backup } from '../../campaign/rounds.ts';
+import { KEY } from '../operator.ts';
 import { ADMIN_USER, AUDIENCE, SCAN_URL } from './config.ts';
 import { NODE } from './deployment.ts';
 import type { Recovered } from './restore.ts';
-
-export const KEY = ['--identity', 'identity.txt'];
 
 /** These are about the test's vault, login and storage, and say nothing about one backup. */
 const ABOUT_THE_SETUP = / is on the node’s own host:|\(auth: unsafe\)|^the vault has no data of /;

@@ -3,23 +3,25 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { expect } from '@jest/globals';
 import { RecoverJson } from '#protocols/canton/splice/disaster/json.ts';
-import { parseParticipantId } from '#protocols/canton/splice/disaster/participant-ids.ts';
 import type { ExampleApp } from '#test/support/emulators/example-app.ts';
 import type { SeededRandom } from '#test/support/seeded-random.ts';
 import { queryInstance } from '../../campaign/rds/instances.ts';
 import { recoverByWorkflow } from '../../campaign/rds/workflow.ts';
+import type { Backup } from '../../campaign/rounds.ts';
 import { expectBalancesOfScan } from '../campaign/checks.ts';
 import { type Database, OPERATOR_USER, SCAN_URL, VALIDATOR_URL } from '../campaign/config.ts';
 import type { Programs } from '../campaign/daemon.ts';
 import { createDatabase, NODE } from '../campaign/deployment.ts';
+import { toAppSettings, toRecovered } from '../campaign/onboard-again.ts';
 import { backUpByWorkflow } from '../campaign/rds-site.ts';
-import type { Recovered } from '../campaign/restore.ts';
+import { type Recovered, selectSet } from '../campaign/restore.ts';
 import { expectToSurvive } from '../campaign/rounds.ts';
 import { backUpUnderPayments, onboardUsers, type Site } from '../campaign/site.ts';
 import type { SuperValidator } from '../campaign/super-validator.ts';
 import { Validator } from '../campaign/validator.ts';
 import { readBalance } from '../campaign/wallet-api.ts';
-import { createWorkplace, KEY, type NodeSettings, type Workplace } from '../campaign/workplace.ts';
+import { createWorkplace, type NodeSettings, type Workplace } from '../campaign/workplace.ts';
+import { KEY } from '../operator.ts';
 import { voteOnPrice, voteOut, waitForPriceVote } from './governance.ts';
 import { LAYOUT, OWN_INDEX, OWN_NAME, OWN_SCAN_URL, OWN_SV_API, type OwnNode } from './network.ts';
 
@@ -46,14 +48,6 @@ function openWorkplace(
   return createWorkplace(folder, { ...node, components }, env);
 }
 
-/** With a new vault in `folder`. */
-export const openDumps = (folder: string, { locate }: OwnNode): Promise<Workplace> =>
-  openWorkplace(
-    folder,
-    { protocol: 'splice-sv', url: OWN_SV_API },
-    [...LAYOUT].map(([name, placement]) => ({ ...placement, database: locate(name) })),
-  );
-
 /** The node must be ready. */
 export async function openSite(
   example: ExampleApp,
@@ -61,7 +55,8 @@ export async function openSite(
   node: OwnNode,
   folder: string,
 ): Promise<SuperValidatorSite> {
-  const dumps = await openDumps(join(folder, 'dumps'), node);
+  const databases = [...LAYOUT].map(([name, placement]) => ({ ...placement, database: node.locate(name) }));
+  const dumps = await openWorkplace(join(folder, 'dumps'), { protocol: 'splice-sv', url: OWN_SV_API }, databases);
   return {
     example,
     dumps,
@@ -83,7 +78,7 @@ async function expectToCatchUp(
   site: SuperValidatorSite,
   random: SeededRandom,
   name: string,
-  recover: (set: string) => Promise<Recovered>,
+  recover: (backup: Backup) => Promise<Recovered>,
 ): Promise<void> {
   const backup = await backUpUnderPayments(site, random);
   let missed = 0;
@@ -94,7 +89,7 @@ async function expectToCatchUp(
       missed = await voteOnPrice(0);
       await waitForPriceVote(SCAN_URL, missed);
     },
-    recover: () => recover(backup.set.replace(/^.*\//, '')),
+    recover: () => recover(backup),
   });
 
   await waitForPriceVote(OWN_SCAN_URL, missed);
@@ -108,9 +103,10 @@ export function recoverFromSnapshots(site: SuperValidatorSite, random: SeededRan
   const { example, validator } = site;
   const onRds = { ...site, backUp: (...options: readonly string[]) => backUpByWorkflow(example, options) };
 
-  return expectToCatchUp(onRds, random, 'RDS snapshots', async (set) => {
+  return expectToCatchUp(onRds, random, 'RDS snapshots', async (backup) => {
+    const input = { node: NODE, ...selectSet(backup) };
     const steps: string[] = [];
-    const { plan, result } = await recoverByWorkflow(example, { node: NODE, set }, async (step, report) => {
+    const { plan, result } = await recoverByWorkflow(example, input, async (step, report) => {
       steps.push(step);
       if (step === `start-${NODE}`) return validator.start();
       // The node is down, and no DAR or key is ever added.
@@ -142,11 +138,8 @@ async function createHeir(site: SuperValidatorSite, programs: Programs, stack: A
   const printed = await heir.run(['splice', 'recover', ...options]);
   expect(printed).toMatchObject({ exit: 0 });
 
-  // These are the settings that the printed options of `start.sh` make.
   const advice = RecoverJson.parse(JSON.parse(printed.stdout));
-  const participantName = parseParticipantId(advice.participant).name;
-  const settings = { onboardingSecret: '', participantName, partyHint: advice.partyHint, identitiesFile: advice.file };
-  return { advice, validator: stack.use(new Validator(programs, heir.folder, databases, settings)) };
+  return { advice, validator: stack.use(new Validator(programs, heir.folder, databases, toAppSettings(advice))) };
 }
 
 /** The super validator is gone afterwards. */
@@ -163,10 +156,7 @@ export async function recoverCoins(
     async recover() {
       const { advice, validator } = await createHeir(site, programs, stack);
       await validator.start();
-
-      const { wallets, notices } = advice;
-      const mayPayTwice = notices.some(({ code }) => code === 'DUPLICATE_PAYMENTS');
-      return { steps: [], facts: [], wallets, notices, mayPayTwice };
+      return toRecovered(advice);
     },
   });
 
