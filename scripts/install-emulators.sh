@@ -23,6 +23,6 @@ install() {
 mkdir -p "$cache"
 # It takes its certificates for TLS from the cryptography package.
 install ministack ministack==1.6.4 cryptography==51.0.1
-install moto 'moto[all,server]==5.2.7'
+install moto 'moto[all,server]==5.2.8'
 install aws-cli awscli==1.46.3
 [ "$only" != cfn-lint ] || install cfn-lint cfn-lint==1.65.0
