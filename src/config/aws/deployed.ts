@@ -15,7 +15,7 @@ import { planDrillTasks } from './drill-tasks.ts';
 import { getDrilledNodes, listOldestTested } from './drilled-nodes.ts';
 import { groupNodesIntoStacks, type NodeGroup } from './node-groups.ts';
 import { listWatchedMachines } from './watched-machines.ts';
-import { hasKeysInDump } from './watched-nodes.ts';
+import { toWatchedNode } from './watched-nodes.ts';
 
 /** What the alarms of one stack monitor. */
 interface MonitoredStack {
@@ -99,11 +99,14 @@ export const isStoredAsSecret = (source: CaptureSource): boolean => 'identities'
 const summarizeEnabledNodes = ({ nodes, captures }: NodeGroup): MonitoredStack['nodes'] =>
   nodes
     .filter(({ enabled }) => enabled)
-    .map(({ run: { node, components }, replication }) => {
-      const hasIdentitiesSecret = Object.values(captures[node] ?? {}).some(isStoredAsSecret);
-      const secrets = hasIdentitiesSecret || listCaptureSecretArns(captures[node] ?? {}).length > 0;
-      const checksIdentities = hasIdentitiesSecret || hasKeysInDump(captures[node] ?? {});
-      return { components: components.length, checksIdentities, secrets, replicated: replication !== undefined };
+    .map((node) => {
+      const sources = captures[node.run.node] ?? {};
+      return {
+        components: node.run.components.length,
+        checksIdentities: hasIdentitiesAlarm(toWatchedNode(node, sources, 'UTC')),
+        secrets: Object.values(sources).some(isStoredAsSecret) || listCaptureSecretArns(sources).length > 0,
+        replicated: node.replication !== undefined,
+      };
     });
 
 const summarizeMachines = (config: Config): MonitoredStack['nodes'] =>

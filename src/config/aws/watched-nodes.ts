@@ -23,7 +23,7 @@ export function listSourceNodes(nodes: readonly BackupNode[]): SourceNode[] {
   });
 }
 
-function toWatchedNode(node: BackupNode, captures: CaptureSources[string], timeZone: string): WatchedNode {
+export function toWatchedNode(node: BackupNode, captures: CaptureSources[string], timeZone: string): WatchedNode {
   const { run, everySeconds, at, masterSecrets = [], mutedCounterparties, ignoredDatabases } = node;
   const hasParticipant = run.components.some(({ role }) => role === 'participant');
   return {

@@ -32,6 +32,7 @@ const many = (count: number) => Array.from({ length: count }, (_, n) => canton(`
 test.each([
   ['one validator', [splice('v-1')], ''],
   ['a database that is not in RDS', [dumped], ''],
+  ['a participant that a task dumps', [dumped.replace(/ }$/, `${vpc('0a1b2c3d')}, fargate: {} }`)], ''],
   ['two nodes, of which one declares its replication', [canton('p-1'), replicated], ''],
   ['three kinds of nodes, one switched off', [splice('v-1'), multichain, canton('p-1', ', enabled: false')], ''],
   [
