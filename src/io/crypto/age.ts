@@ -113,23 +113,33 @@ function findPayloadOffset(bytesSoFar: Buffer): number | undefined {
   return end === -1 ? undefined : end + 1 + NONCE_BYTES;
 }
 
-/** The library does not return the file key, but passes it to each recipient, so a dummy recipient captures it. */
+/**
+ * The library gets one recipient that stands for all. It passes the file key only to recipients, and would refuse a
+ * classic one beside any other kind, even beside KMS.
+ */
 async function createHeaderAndFileKey(
   recipients: readonly (string | Recipient)[],
 ): Promise<{ header: Uint8Array; fileKey: Uint8Array }> {
   const encrypter = new Encrypter();
   const captured: { fileKey?: Uint8Array } = {};
-  for (const recipient of recipients) encrypter.addRecipient(recipient);
   encrypter.addRecipient({
-    wrapFileKey: (fileKey) => {
+    wrapFileKey: async (fileKey) => {
       captured.fileKey = fileKey;
-      return [];
+      const stanzas = await Promise.all(parseRecipients(recipients).map(async (each) => each.wrapFileKey(fileKey)));
+      return stanzas.flat();
     },
   });
   // Given bytes instead of a stream, the library would load Node's HTTP client to collect its output.
   const empty = await buffer(await encrypter.encrypt(ReadableStream.from<Uint8Array>([])));
   if (captured.fileKey === undefined) throw new TypeError('age-encryption did not show the file key to a recipient');
   return { header: empty.subarray(0, -EMPTY_PAYLOAD_BYTES), fileKey: captured.fileKey };
+}
+
+/** The library exports neither its parser nor its classes of recipients, so this reads a private field. */
+function parseRecipients(recipients: readonly (string | Recipient)[]): Recipient[] {
+  const parser = new Encrypter();
+  for (const recipient of recipients) parser.addRecipient(recipient);
+  return parser['recipients'] as Recipient[];
 }
 
 async function decryptFileKey(header: Uint8Array, identities: readonly (string | Identity)[]): Promise<Uint8Array> {
