@@ -32,8 +32,15 @@ test('a backup from after the machine’s removal is not kept for it', () => {
   expect(listKept([...receivedOn(1, 2), ...later], { policy: { keepLast: 2 } })).toEqual([2, 3, 4]);
 });
 
+test('a flood displaces no scheduled backup behind slots that have only extra ones', () => {
+  const extras = [2.1, 3, 4].map((day) => received(day, { isExtra: true }));
+  const backups = [...receivedOn(1, 2), ...extras, ...receivedOn(5, 5.1)];
+
+  expect(listKept(backups, { policy: { keepLast: 2 } })).toContain(2);
+});
+
 test('false dates displace neither an imported dump nor the backups of a moved vault', () => {
-  const old = [received(100, { dataTime: toTime(30) }), received(100, { day: 58 })];
+  const old = [received(100, { dataTime: toTime(30) }), received(100, { day: 58 }), received(100)];
   const forged = [received(101, { dataTime: toTime(31) }), received(102, { day: 59 })];
   const kept = listKept([...old, ...forged, received(103)], { policy: { monthly: 4 } });
 
@@ -43,6 +50,13 @@ test('false dates displace neither an imported dump nor the backups of a moved v
 test('false dates open no gap', () => {
   const real = [received(1, { reason: 'pre-upgrade' }), ...receivedOn(2, 3, 4, 5)];
   expect(listKept([...real, received(6, { day: 1.5 })], { maxGapHours: 48, now: toDate(6.5) })).toEqual([1, 3, 5, 6]);
+});
+
+test('a damaged backup closes no gap that false dates hide', () => {
+  const real = [received(1, { reason: 'pre-upgrade' }), received(2), received(3, DAMAGED), ...receivedOn(4, 5)];
+  const kept = listKept([...real, received(6, { day: 1.5 })], { maxGapHours: 48, now: toDate(6.5) });
+
+  expect(kept).toEqual(expect.arrayContaining([2, 4]));
 });
 
 test('a false record of damage opens no gap', () => {
@@ -77,6 +91,11 @@ test('keepBeforeIdentityChange: a claim to an earlier identity replaces none of 
   expect(keepOf('a', 'b', 'ab', 'ab')).toEqual([1, 2, 4]);
   expect(keepOf('xa', 'x', 'xb', 'xa')).toEqual(expect.arrayContaining([1, 3]));
   expect(keepOf('a', '', 'a', 'ab', 'ab')).toEqual([5]);
+});
+
+test('keepBeforeIdentityChange: it still applies after the machine’s removal', () => {
+  const ofMachine = ['a', 'b', 'a'].map((id, n) => received(n + 1, { identityIds: [id] }));
+  expect(listKept([...ofMachine, { ...received(4, { identityIds: ['a'] }), isOfMachine: false }])).toContain(1);
 });
 
 const count = fc.option(fc.integer({ min: 1, max: 5 }), { nil: undefined });

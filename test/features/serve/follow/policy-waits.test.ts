@@ -1,10 +1,13 @@
 import { expect, test } from '@jest/globals';
+import { toInstant } from '#core/names.ts';
 import { formatNoticeId } from '#core/retention/config-change.ts';
 import { checkStateNotes } from '#features/checks/vault/state-notes.ts';
+import { getNodeSettings } from '#features/prune/policy-wait.ts';
 import { applyNodeRetention } from '#features/prune/retention.ts';
 import { createAlarmBoard } from '#features/serve/alarms/alarm-board.ts';
 import { createPolicyWaits } from '#features/serve/follow/policy-waits.ts';
 import { NotificationFailed } from '#features/serve/notifications/notify.ts';
+import { createStateStore } from '#features/shared/state.ts';
 import { NODE } from '#test/support/retention/site.ts';
 import { useRetentionSites } from '#test/support/retention/use-site.ts';
 
@@ -75,4 +78,40 @@ test('another policy that drops no backup notifies nobody', async () => {
 
   expect(await passAt('2026-12-03T09:00Z')).toEqual([1, 2, 3, 4]);
   expect(waits.listNotices()).toEqual([]);
+});
+
+/** A `serve` that was started at noon, and has found a backup that only its earlier policy keeps. */
+async function startWait() {
+  const site = createSite({ retention: 'keepLast: 4' });
+  await site.setTime('2026-12-01T12:00Z');
+  const waits = createPolicyWaits({ now: site.now });
+  const { config } = await site.load();
+
+  site.configure({ retention: 'keepLast: 2' });
+  const ctx = await site.load();
+  waits.replace(config, ctx.config);
+  for (const { announce } of waits.listReplaced(NODE, 'first')) announce('keepLast: 4', 1);
+  return { ctx, waits };
+}
+
+test.each([
+  ['ends the wait', '2026-12-01T13:00Z', 2, 0],
+  ['from before the start ends no wait', '2026-12-01T11:00Z', 2, 1],
+  ['of a longer policy ends no wait', '2026-12-01T13:00Z', 3, 1],
+])('a `prune` %s', async (_, time, keepLast, count) => {
+  const { ctx, waits } = await startWait();
+  const settings = { first: { ...getNodeSettings(ctx.config, NODE).first, policy: { keepLast } } };
+  await createStateStore(ctx, 'prunes.json').write({ [NODE]: { at: toInstant(new Date(time)), settings } });
+
+  await waits.advance(ctx, undefined);
+  expect(waits.listReplaced(NODE, 'first')).toHaveLength(count);
+});
+
+test('the alarm of another notice does not begin the day', async () => {
+  const { ctx, waits } = await startWait();
+  const alarms = createAlarmBoard({ network: 'net', clock: ctx.clock, channels: [], warn() {} });
+  await alarms.raise('POLICY_SHORTENED', NODE, 'another change', { what: '' }, ctx.signal);
+
+  await waits.advance(ctx, alarms);
+  expect(waits.listNotices().map(({ until }) => until)).toEqual([undefined]);
 });
