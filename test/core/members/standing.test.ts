@@ -40,12 +40,19 @@ const FAILING = {
   retry: { failures: 1, at: toTime('09:02') },
 } as const;
 
+const READ = { at: toTime('08:40'), faults: [], reads: true };
+const failReadBack = (time: string) => ({ at: toTime(time), fault: fault('TAMPERED') }) as MemberFacts['readBack'];
+
 test.each<[string, Partial<MemberFacts>, string]>([
   ['is in order', {}, 'complete'],
   ['lacks a backup', { behind: BEHIND }, 'behind'],
+  ['lacks a backup of one of two chains', { behind: [LAG, ...BEHIND] }, 'behind'],
   ['gets no blocks', { chainFiles: false }, 'manifests-only'],
   ['does not answer', FAILING, 'unconfirmed'],
   ['has failed its check', { check: { at: toTime('08:50'), faults: [fault('EMPTIED')] } }, 'unconfirmed'],
+  ['has failed a read-back since its check', { check: READ, readBack: failReadBack('08:50') }, 'unconfirmed'],
+  ['has failed a read-back that no check has repeated', { readBack: failReadBack('07:50') }, 'unconfirmed'],
+  ['has passed a check of its files since a read-back', { check: READ, readBack: failReadBack('07:50') }, 'complete'],
   ['has a lag that is unknown', { behind: null }, 'unconfirmed'],
 ])('the copy of a member that %s', (_, facts, copy) => {
   expect(judge(facts).copy).toBe(copy);
@@ -59,6 +66,13 @@ test('a fault and its advice end with a later check that passes', () => {
     faults: [],
     next: { argv: ['members', 'resume', 'bank-a'] },
   });
+});
+
+test('a later check that fails repairs nothing', () => {
+  const check = { at: toTime('08:50'), faults: [fault('EMPTIED')] };
+  const standing = judge({ state: 'suspended', fault: fault('ACCESS_DENIED'), check });
+
+  expect(standing).toMatchObject({ phase: 'stopped', faults: check.faults });
 });
 
 test.each<[string, Partial<MemberFacts>, Partial<Viewpoint>, string | null]>([
@@ -84,8 +98,6 @@ test('a member is told to register again only if it can', () => {
   expect(advise({ mayReturn: false })).toBeNull();
   expect(advise({ mayReturn: true, destination: FOLDER })).toBeNull();
 });
-
-const READ = { at: toTime('08:40'), faults: [], reads: true };
 
 test.each<[string, Partial<MemberFacts>, string | null]>([
   ['a check after the last delivery', { check: READ }, READ.at],

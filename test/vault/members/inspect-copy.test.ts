@@ -1,4 +1,5 @@
 import { afterEach, expect, jest, test } from '@jest/globals';
+import { createTamperedFault, MemberRefused } from '#core/members/delivery.ts';
 import { type CheckPorts, runDestinationCheck } from '#vault/members/check.ts';
 import { readMember } from '#vault/members/members.ts';
 import { createDeliveryFixture } from '../../support/members/delivery-fixture.ts';
@@ -50,6 +51,24 @@ test('a changed file of the right size stays a fault until its bytes are right, 
 
   store.objects.set(key, bytes);
   expect(await check()).toEqual([]);
+});
+
+test('a changed file that only the suspension names, as in an earlier release, is compared again', async () => {
+  const { store, key, bytes, read, registry, openDestination } = await deliverCopy();
+  store.objects.set(key, bytes.toReversed());
+  const member = { ...(await read()), fault: createTamperedFault(store.url, key) };
+
+  const { check } = await runDestinationCheck({ ...registry, openDestination }, member);
+  expect(check?.faults).toEqual([member.fault]);
+});
+
+test('a check that the store refuses halfway reports that, and ends no fault of a file', async () => {
+  const { store, check, key } = await deliverCopy();
+  store.objects.delete(key);
+  await check();
+
+  store.readSize = () => Promise.reject(new MemberRefused({ name: 'ACCESS_DENIED', message: 'm', remedy: 'r' }));
+  expect(await check()).toEqual(['ACCESS_DENIED', 'MISSING_AT_MEMBER']);
 });
 
 test('a member that withdraws the permission to read during a check has lost no file', async () => {
