@@ -2,6 +2,7 @@ import { hash } from 'node:crypto';
 import { gunzipSync } from 'node:zlib';
 import { BinaryReader } from '@bufbuild/protobuf/wire';
 import { escapeCopy } from '#io/postgres/dumps/copy-text.ts';
+import type { ParticipantContents } from '#protocols/canton/export/contents.ts';
 import { encodeMessage, listNestedFields, wrapVersionedMessage } from '#protocols/canton/protobuf.ts';
 
 // A made-up participant's ledger, with the columns that an export or a backup reads.
@@ -314,3 +315,27 @@ function readInteger(message: Buffer, field: number): number {
   }
   return 0;
 }
+
+/** What an export has read of a participant that is at the offset 10, and at `time` on both synchronizers. */
+export const buildContents = (time: Date, changes: Partial<ParticipantContents> = {}): ParticipantContents => ({
+  participant: `PAR::${UID}`,
+  schema: '8.0',
+  offset: 10,
+  synchronizers: SYNCHRONIZERS.map((synchronizer) => ({
+    synchronizer,
+    recordTime: time.toISOString(),
+    active: 1,
+    exported: 1,
+    possiblyOutdated: 0,
+  })),
+  parties: [],
+  leftOut: { importedBySplice: 0, ofOtherParties: 0, spent: [] },
+  reassignments: [],
+  dars: [],
+  missingPackages: [],
+  users: 0,
+  hasLaterRows: false,
+  pendingRequests: 0,
+  inconsistencies: [],
+  ...changes,
+});

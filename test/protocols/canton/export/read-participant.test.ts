@@ -109,6 +109,9 @@ describe('the contracts of an export', () => {
     const { exported, contents } = await readCommitted(ledger);
     expect(exported).toMatchObject([{ synchronizer: TWO, counter: 1 }]);
     expect(contents.inconsistencies).toEqual([]);
+
+    ledger.rows.lapi_events_activate_contract.reverse();
+    expect((await readCommitted(ledger)).exported).toEqual(exported);
   });
 
   test('lack one in mid-reassignment, which is named', async () => {
@@ -170,6 +173,14 @@ describe('the parties of an export', () => {
       otherHosts: [`PAR::${SHOP}`],
       templates: [{ active: 1, exported: 0 }],
     });
+  });
+
+  test('a party that is not named keeps its contracts out of the export', async () => {
+    const ledger = createLedger();
+    const ofAlice = ledger.create({ signatories: [ALICE] });
+    ledger.create({ signatories: [BOB] });
+
+    expect((await readCommitted(ledger, { parties: ['alice'] })).ids).toEqual([ofAlice.id]);
   });
 
   test('a proposal, a removal, an ended mapping and one in the authorized store host nobody', async () => {

@@ -67,6 +67,14 @@ describe('a party’s move', () => {
       ],
       { reason: 'hosted-since' },
     ],
+    [
+      'it has moved after another participant hosted it',
+      [
+        [4, [SHOP]],
+        [5, [HEIR]],
+      ],
+      { reason: 'hosted-since' },
+    ],
     ['a change is missing', [[5, []]], { reason: 'unknown-hosting' }],
     ['another participant hosted it before the export', [[2, [SHOP]]], { state: 'unsigned' }],
   ])('if %s', async (_, changes, expected) => {
@@ -97,6 +105,15 @@ describe('a party’s move', () => {
     ['that is the old participant’s own', (each) => each.create({ signatories: [UID] }), () => {}, 'admin-party'],
   ])('a party %s is left out', async (_, before, since, reason) => {
     expect((await plan(before, since))[0]).toMatchObject({ state: 'left-out', reason });
+  });
+
+  test('each synchronizer’s changes count from the serial that the export has there', async () => {
+    const store = getStore(TWO);
+    const moves = await plan(
+      (each) => hostAlice(each, 9).host(ALICE, { hosts: [UID], store }),
+      (heir) => heir.host(ALICE, { hosts: [SHOP], serial: 4, store }),
+    );
+    expect(moves).toMatchObject([{ state: 'unsigned' }, { synchronizer: TWO, reason: 'hosted-since' }]);
   });
 
   test('a synchronizer of protocol 36 gets the older format', async () => {
