@@ -8,6 +8,7 @@ const without = (day: number, check: string, isLasting = false): DryRunResult =>
   ...passed(day),
   unchecked: [{ check, text: '', isLasting }],
 });
+const NO_ANSWERS = ['verify', 'room'].flatMap((check) => without(1, check).unchecked);
 const FAILED = { ...passed(0), failure: { check: 'room', name: 'NoRoomToRestore', message: '', remedy: '' } };
 
 test.each([
@@ -22,6 +23,7 @@ test.each([
 test.each([
   ['stays if its check gets no answer', without(1, 'room'), true],
   ['stays if no plan can be made', without(1, 'plan'), true],
+  ['stays if several checks get no answer', { ...passed(1), unchecked: NO_ANSWERS }, true],
   ['ends if only another check gets no answer', without(1, 'verify'), false],
   ['ends if its check comes as far as a missing key', without(1, 'room', true), false],
   ['ends after a week without an answer', without(7, 'room'), false],

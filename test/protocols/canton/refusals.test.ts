@@ -52,6 +52,29 @@ test('another sequencer or synchronizer may still serve a disabled participant',
   expect(findRefusal(await backUp(ROTATED, { facts }), [disabled])).toBeUndefined();
 });
 
+test('a participant that all its synchronizers have disabled is refused, whatever others say', async () => {
+  const OTHER = 'two::1220ff::38-0';
+  const backUpOther = (tables: typeof SEQUENCER) =>
+    backUp(tables, { role: 'sequencer', facts: { 'sequencer.historyScope': OTHER } });
+  const onBoth = await backUp(ROTATED, { facts: { 'participant.synchronizers': `${SYNCHRONIZER} ${OTHER}` } });
+  const disabled = await backUpSequencer(DISABLED);
+
+  expect(findRefusal(await backUp(ROTATED), [disabled, await backUpOther(SEQUENCER)])?.text).toContain('would refuse');
+  expect(findRefusal(onBoth, [disabled, await backUpOther(DISABLED)])?.text).toContain('would refuse');
+});
+
+test('each member of a node is compared, and with its own keys', async () => {
+  const backup = await backUp(BEFORE_ROTATION, { facts: { 'mediator.identity': 'MED::first' } });
+  const components = [{ component: 'mediator', role: 'mediator' }, ...backup.components];
+  const { facts } = await backUpSequencer();
+  const memberKeys = `MED::other,2 ${facts['sequencer.memberKeys']}`;
+  const sequencer = await backUp(SEQUENCER, { role: 'sequencer', facts: { 'sequencer.memberKeys': memberKeys } });
+
+  expect(findRefusal({ ...backup, components } as Manifest, [sequencer])?.text).toContain(
+    'participant: it lacks the key',
+  );
+});
+
 test('a backup from before a rotation that the sequencer’s backup shows is refused', async () => {
   expect(findRefusal(await backUp(BEFORE_ROTATION), [await backUpSequencer()])).toEqual({
     text: expect.stringContaining(`lacks the key ${NEW_KEYS[0]?.slice(0, 16)}`),

@@ -48,11 +48,15 @@ describe('the offset at which an application resumes', () => {
     const truncated = { ingestedUpTo: String(TIME - 123), last: at(6, TIME - 9000), firstAtTime: undefined };
     expect(find([around('a', 6, 7, { ...truncated, next: at(7, TIME) })])).toEqual({ ...exact(6n), mayRepeat: true });
     expect(find([around('a', 6, 7, { ...truncated, next: at(7, TIME + 1000) })])).toEqual(exact(6n));
+
+    const oneOfTwo = [around('a', 6, 7, { ...truncated, next: at(7, TIME) }), around('b', 5, 8)];
+    expect(find(oneOfTwo)).toEqual({ ...exact(6n), mayRepeat: true });
   });
 
   test('is doubted if the participant has pruned past that time', () => {
     const withoutEarlier = [around('a', 0, 50, { last: undefined, firstAtTime: undefined })];
     expect(find(withoutEarlier, '40')).toEqual({ ...exact(40n), mayMiss: true });
+    expect(find([...withoutEarlier, around('b', 45, 60)], '40')).toEqual({ ...exact(45n), mayMiss: true });
     expect(find(withoutEarlier)).toEqual(exact(0n));
   });
 

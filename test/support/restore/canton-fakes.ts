@@ -75,7 +75,7 @@ export async function loadCantonWorld(): Promise<typeof CantonWorld> {
   await replace('features/restore/deployment/query-deployment', { findLedgerholdSystemdUnit: close });
   await replace('features/restore/deployment/systemd', { listDependentUnits: async () => [] });
   await replace('features/restore/deployment/open', {
-    listDeploymentObstacles: async () => [],
+    listDeploymentObstacles: async () => world().obstacles,
     openDeployment: () => ({ listServices: async () => world().listServices() }),
   });
   await replace('features/restore/kinds/volume/claims', {

@@ -9,7 +9,7 @@ import type { FactRow, Facts } from '#core/sets/facts.ts';
 import { Run as BackupRun } from '#core/sets/run.ts';
 import type { Run } from '#features/restore/contracts/recovery.ts';
 import type { ApplyResult } from '#features/restore/contracts/results.ts';
-import type { Service } from '#features/restore/deployment/deployment.ts';
+import type { Obstacle, Service } from '#features/restore/deployment/deployment.ts';
 import { unblockBackupsAfterRestore } from '#features/restore/run/resume.ts';
 import { abandonRecovery, type RunRequest, type RunResult, runRecovery } from '#features/restore/run/run.ts';
 import type { Context } from '#features/shared/context.ts';
@@ -124,6 +124,8 @@ export class CantonWorld implements World {
   readonly volumeFacts: Record<string, string> = {};
   /** What the run has done. */
   readonly acts: string[] = [];
+  /** Why its deployment cannot be stopped and started. */
+  readonly obstacles: Obstacle[] = [];
   ctx!: Context;
   now = getBackupTime(4);
   sequencerAt: number | undefined = getBackupTime(3);

@@ -51,6 +51,16 @@ test.each([
   expect(result?.failure !== undefined).toBe('failure' in expected);
 });
 
+test.each([
+  ['fails', {}, { failure: { name: 'DeploymentUnusable' } }],
+  ['is not checked if only this user has it', { isLocal: true }, { unchecked: [{ check: 'deployment' }] }],
+])('an obstacle to stopping the node %s', async (_, more, expected) => {
+  await using world = await WORLDS.dump();
+  world.obstacles.push({ level: 'fail', problem: 'UNIT_MISSING', text: 'no such unit', remedy: 'Add it.', ...more });
+
+  expect(await check(world)).toMatchObject(expected);
+});
+
 test('a connected SQL console refuses a dry run, but not the weekly one', async () => {
   await using world = await WORLDS.dump();
   const connect = world.connect.bind(world);

@@ -1,6 +1,7 @@
 import { rm, writeFile } from 'node:fs/promises';
 import { beforeEach, describe, expect, test } from '@jest/globals';
 import { formatIsoSeconds } from '#core/names.ts';
+import { RESTORED_STATE_UNREAD } from '#core/restore/notes/databases.ts';
 import { createNotes } from '#core/restore/notes/notes.ts';
 import { REQUESTED_CHOICE } from '#core/restore/notes/run.ts';
 import type { Facts } from '#core/sets/facts.ts';
@@ -128,6 +129,16 @@ describe('a run to the end of pgBackRest’s log', () => {
 
     live[database] = facts;
     await expect(compare()).rejects.toMatchObject({ remedy: expect.stringContaining(`--abandon\`. ${COMMAND}`) });
+  });
+
+  test('looks for the loss again before the start if the database has missed that one read', async () => {
+    const { compare, notes } = await planRun();
+    const failures = [GONE];
+    const get = () => (notes.has(RESTORED_STATE_UNREAD) ? failures.pop() : undefined) ?? FALLEN;
+    Object.defineProperty(live, 'participant', { get });
+
+    await compare();
+    expect([failures, notes.has(RESTORED_STATE_UNREAD)]).toEqual([[], true]);
   });
 
   test('keeps the other lost nodes in the command', async () => {

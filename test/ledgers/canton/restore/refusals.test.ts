@@ -29,7 +29,8 @@ let vault: MemoryVault;
 await replaceExports('vault/sets/newest', { findNewestManifest: async (_: unknown, node: string) => newest[node] });
 await replaceExports('ledgers/canton/restore/plan/sequencers/choose', {
   chooseWithQuorums: async () => {
-    const sets = [{ backup: { id: `${NODE}/7`, status: { manifest: newest[NODE] } } }];
+    const ofApp = { components: [], facts: {} };
+    const sets = [ofApp, newest[NODE]].map((manifest) => ({ backup: { id: `${NODE}/7`, status: { manifest } } }));
     return { choice: { sets, decisions: [], parts: [] }, outlooks: [] };
   },
 });
@@ -38,7 +39,8 @@ const { recordExport } = await import('#ledgers/canton/export/records.ts');
 const { synchronizerRules } = await import('#ledgers/canton/restore/groups.ts');
 const { checkRejoining } = await import('#ledgers/canton/restore/refusals.ts');
 
-const nodes = ['sync', 'sync-archive'].map((name) => ({ name, protocol: 'canton', components: { sequencer: {} } }));
+const components = { mediator: {}, sequencer: {} };
+const nodes = ['sync', 'sync-archive'].map((name) => ({ name, protocol: 'canton', components }));
 const loaded = { config: { nodes } };
 
 beforeEach(async () => {
@@ -51,11 +53,15 @@ function choose(request: RestorePlanRequest = {}) {
   return synchronizerRules.choose(survey, request, async () => {});
 }
 
-/** The codes of the notices, and the steps before the first change. Without a backup, the log restores it. */
+/**
+ * The codes of the notices, and the steps before the first change. With a backup, a log restores only the app. Without
+ * one, it restores only the participant.
+ */
 async function check(backup: Manifest | undefined) {
-  const parts = [{ node: NODE, component: 'participant', role: 'participant' }];
+  const parts = ['app', 'participant'].map((role) => ({ node: NODE, component: role, role }));
   const sets = backup === undefined ? [] : [{ manifest: backup, plan: { components: parts } }];
-  const plan = { parts: parts.map((part) => ({ ...part, choice: { kind: backup ? 'set' : 'time' } })) };
+  const isByLog = (role: string) => (role === 'app') === (backup !== undefined);
+  const plan = { parts: parts.map((part) => ({ ...part, choice: { kind: isByLog(part.role) ? 'time' : 'set' } })) };
   const { notices, version } = await checkRejoining(
     { ctx: { findConfig: () => loaded }, vault } as unknown as StepSource,
     { name: NODE, protocol: canton, parts, sets } as unknown as RecoveredNode,
