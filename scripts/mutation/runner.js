@@ -1,6 +1,6 @@
 /**
- * A test runner for Stryker, for the tests in `test/core/decision`. They are synchronous, and use only `test`,
- * `test.each` and `expect`. So one bundle of them is evaluated for each mutant, which saves starting Jest each time.
+ * A test runner for Stryker, for the tests in `test/core/decision`. They use only `test`, `test.each` and `expect`. So
+ * one bundle of them is evaluated for each mutant, which saves starting Jest each time.
  */
 
 import { globSync } from 'node:fs';
@@ -26,8 +26,10 @@ function bundleTests() {
   return compileFunction(outputFiles[0].text, ['require']);
 }
 
-/** Throws at the first test that fails. */
-function runTests(bundle, activeMutant) {
+const isAsync = (body) => body[Symbol.toStringTag] === 'AsyncFunction';
+
+/** Rejects at the first test that fails. The asynchronous ones run last, because they are the slow property tests. */
+async function runTests(bundle, activeMutant) {
   globalThis.__stryker__ = { activeMutant };
 
   const tests = [];
@@ -35,7 +37,7 @@ function runTests(bundle, activeMutant) {
   test.each = (rows) => (name, body) => rows.map((row) => test(name, () => body(...[row].flat())));
 
   bundle((name) => (name === '@jest/globals' ? { test, expect } : require(name)));
-  for (const body of tests) body();
+  for (const body of tests.toSorted((a, b) => isAsync(a) - isAsync(b))) await body();
 }
 
 function createRunner() {
@@ -45,13 +47,13 @@ function createRunner() {
     capabilities: () => ({ reloadEnvironment: true }),
 
     async dryRun() {
-      runTests(bundle);
+      await runTests(bundle);
       return { status: 'complete', tests: [{ id: 'all', name: 'all', status: 0, timeSpentMs: 1000 }] };
     },
 
     async mutantRun({ activeMutant }) {
       try {
-        runTests(bundle, activeMutant.id);
+        await runTests(bundle, activeMutant.id);
         return { status: 'survived', nrOfTests: 1 };
       } catch (error) {
         return { status: 'killed', killedBy: ['all'], failureMessage: String(error), nrOfTests: 1 };
