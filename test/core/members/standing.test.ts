@@ -41,7 +41,8 @@ const FAILING = {
 } as const;
 
 const READ = { at: toTime('08:40'), faults: [], reads: true };
-const failReadBack = (time: string) => ({ at: toTime(time), fault: fault('TAMPERED') }) as MemberFacts['readBack'];
+const failReadBack = (time: string) =>
+  ({ at: toTime(time), fault: { name: 'TAMPERED', key: 'file' } }) as MemberFacts['readBack'];
 
 test.each<[string, Partial<MemberFacts>, string]>([
   ['is in order', {}, 'complete'],

@@ -66,6 +66,7 @@ test.each<[string, Partial<typeof UNCHANGED>]>([
 test.each<[string, Partial<typeof UNCHANGED>, string]>([
   ['answers from another claim', { pods: [toPod('pg-0', 'data'), toPod('new-0', 'new', '10.0.0.1')] }, 'mounts new'],
   ['is down on another claim', { version: undefined, pods: [toPod('pg-0', 'new')] }, 'mounts new instead of data'],
+  ['answers through a forwarded port', { pods: [toPod('new-0', 'new')] }, 'no pod mounts data'],
   ['has another major version', { version: 'PostgreSQL 18.1 on x86_64' }, 'PostgreSQL 14, and its server now runs'],
 ])('a server that %s is refused, unless a person overrules that', async (_, change, detail) => {
   expect(await read(change)).toEqual({ state: 'not-done', detail: expect.stringContaining(detail) });

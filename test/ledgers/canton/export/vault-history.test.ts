@@ -120,7 +120,11 @@ test.each([
 });
 
 test.each<[string, Reading, RegExp]>([
-  ['without a position', { ...readAt(0), counters: [] }, /no readable position of bank\/participant/],
+  [
+    'without a position',
+    { status: 'known', role: 'participant', identity: OWN, counters: [] },
+    /no readable position of bank\/participant/,
+  ],
   ['of a new participant with the same namespace', readAt(1, `PAR::${toId('bank-2')}`), /^bank-2 replaces/],
 ])('a later backup %s is a doubt', async (_, reading, found) => {
   await backUp(1, reading);
