@@ -16,8 +16,8 @@ import { backUpUnderPayments } from './site.ts';
 
 export const BOTH: readonly Component[] = ['participant', 'app'];
 
-/** Splice's example has 48 hours. */
-const PRUNING_SECONDS = 60;
+/** Splice's example has 48 hours. It must outlast a restart of the app, or the wallets lose their place in the ledger. */
+const PRUNING_SECONDS = 300;
 
 const restoreBackup = (site: RdsSite, backup: Backup) => restoreDatabases(site, selectSet(backup));
 
