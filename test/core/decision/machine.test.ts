@@ -93,7 +93,7 @@ test('keepBeforeIdentityChange: a claim to an earlier identity replaces none of 
   expect(keepOf('a', '', 'a', 'ab', 'ab')).toEqual([5]);
 });
 
-test('keepBeforeIdentityChange: it still applies after the machine’s removal', () => {
+test('the backup before a change of identity is still kept after the machine’s removal', () => {
   const ofMachine = ['a', 'b', 'a'].map((id, n) => received(n + 1, { identityIds: [id] }));
   expect(listKept([...ofMachine, { ...received(4, { identityIds: ['a'] }), isOfMachine: false }])).toContain(1);
 });
