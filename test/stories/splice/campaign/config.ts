@@ -57,7 +57,7 @@ export const buildIdentity = (name: string) => ({ identity: { type: 'auto', iden
 export const GLOBAL_DOMAIN = { global: { alias: 'global' } };
 
 /** By default, a node looks for work every 30 seconds, which would be most of its first start. */
-export const AUTOMATION = { 'polling-interval': '10s' };
+export const AUTOMATION = { 'polling-interval': '20s' };
 
 /** JSON is valid HOCON. */
 export const formatConfig = (nodes: object, canRepair = false): string =>

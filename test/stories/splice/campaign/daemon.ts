@@ -28,7 +28,7 @@ const AUDIENCE_VARIABLE = `SPLICE_APP_VALIDATOR_LEDGER_API_AUTH_AUDIENCE=${AUDIE
 /** The process has its config and its log in `folder`. */
 export function createDaemon(program: string, folder: string): Daemon {
   const configFile = join(folder, 'node.conf');
-  const logging = ['--log-level-canton=INFO', '--log-file-name', join(folder, 'node.log')];
+  const logging = ['--log-level-canton=WARN', '--log-file-name', join(folder, 'node.log')];
   const command = [program, 'daemon', '--no-tty', '-c', configFile, ...logging];
   const supervisor = createSupervisor('env', [AUDIENCE_VARIABLE, ...command], folder);
   let crashesAtStart = 0;

@@ -34,11 +34,13 @@ jest.setTimeout(60 * 60_000);
       beforeAll(async () => {
         const folder = await mkdtemp(join(tmpdir(), 'ledgerhold-splice-'));
         stack.defer(() => rm(folder, { recursive: true, force: true }));
-        const example = await deployAccount(python, stack, deploySuperValidatorStack);
 
         const member = createMember(OWN_NAME);
         const peers = ['Peer-2', 'Peer-3'].map(createMember);
-        const witness = stack.use(await startSuperValidator(programs, folder, peers, [member]));
+        const [example, witness] = await Promise.all([
+          deployAccount(python, stack, deploySuperValidatorStack),
+          startSuperValidator(programs, folder, peers, [member]).then((started) => stack.use(started)),
+        ]);
         const node = await createOwnNode(example, programs, folder, member, stack);
         await node.processes.start();
         site = await openSite(example, witness, node, folder);
