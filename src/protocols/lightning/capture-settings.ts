@@ -39,7 +39,7 @@ export async function captureSettings(
       if (!(failure instanceof MethodMissing)) unread.set(what, `${what} (${failure.message})`);
     });
 
-  const all = (await readOrNote('the node’s options', () => readOptions(rpc))) ?? [];
+  const all = (await readOrNote('the node’s options', () => readOptions(rpc, folder))) ?? [];
   const plugins = (await readOrNote('the list of plugins', () => listNeededPlugins(rpc, all, folder))) ?? [];
   const options = isEncrypted ? all : [];
   const named = options
@@ -68,7 +68,7 @@ export async function captureSettings(
     scb: channels?.records,
   };
   const answer = await readOrElse(
-    () => readChannelsCopy(rpc),
+    () => readChannelsCopy(rpc, folder),
     // oxlint-disable-next-line ledgerhold/no-dropped-failure -- the copy is then unconfirmed, and one that was missing stays so
     () => undefined,
   );

@@ -79,7 +79,7 @@ export const databaseCheck: NodeCheck<LightningNode> = {
 };
 
 async function checkRunningPlugin({ name, folder }: LightningNode, signal: AbortSignal): Promise<CheckFinding[]> {
-  const options = await readOptions(createLightningRpc({ folder }, signal));
+  const options = await readOptions(createLightningRpc({ folder }, signal), folder);
   const names = options.filter(({ value = '' }) => PLUGIN_FILE.test(value)).map((option) => option.name);
   if (names.includes('plugin') && !names.includes('important-plugin')) {
     const text = `${name}: it would continue without its replica: the plugin is set with plugin=, not important-plugin=`;

@@ -20,7 +20,7 @@ export const lightningLedger: SetLedger<LightningNode> = {
   example: 'lightning',
   fetched: listLightningComponents,
   getReplicationFolder: ({ folder }) => folder,
-  readCopies: async (node, { signal }) => [await readChannelsCopy(createLightningRpc(node, signal))],
+  readCopies: async (node, { signal }) => [await readChannelsCopy(createLightningRpc(node, signal), node.folder)],
   silenceErrors: [LightningSilent],
   describeAdditions: async (node, { facts }, { signal }) => {
     const rpc = createLightningRpc(node, signal);

@@ -2,6 +2,7 @@ import { dirname, join, resolve } from 'node:path';
 import * as z from 'zod';
 import type { LedgerCopy } from '#core/sets/ledger-copies.ts';
 import type { LightningRpc } from './rpc.ts';
+import { readNodeOptions } from './socket.ts';
 
 /** An option of the running lightningd. `source` is `default`, `cmdline` or FILE:LINE. A flag has no value. */
 export interface RunningOption {
@@ -23,7 +24,23 @@ const Configs = z.object({
   ),
 });
 
-export async function readOptions(rpc: LightningRpc): Promise<RunningOption[]> {
+/** What `listconfigs` shows instead of a value that may be a secret. From 26.06.9 on, that includes `wallet`. */
+export const HIDDEN = '...';
+
+/** A hidden value is read where lightningd has read it. It stays `HIDDEN` if it is not found there. */
+export async function readOptions(rpc: LightningRpc, folder: string): Promise<RunningOption[]> {
+  const shown = await listShownOptions(rpc);
+  if (!shown.some(({ value }) => value === HIDDEN)) return shown;
+
+  // The process may have a relative path.
+  const conf = toCommandLine(shown.filter(({ name }) => name === 'conf'));
+  const written = (await readNodeOptions(folder, conf)) ?? [];
+  const findWritten = ({ name, source }: RunningOption) =>
+    written.findLast((each) => each.name === name && (each.location === undefined) === (source === 'cmdline'))?.value;
+  return shown.map((each) => (each.value === HIDDEN ? { ...each, value: findWritten(each) ?? HIDDEN } : each));
+}
+
+async function listShownOptions(rpc: LightningRpc): Promise<RunningOption[]> {
   const { configs } = await rpc('listconfigs', {}, Configs);
   return Object.entries(configs).flatMap(([name, { source = 'default', sources = [], plugin, ...fields }]) => {
     const [, found] = Object.entries(fields).find(([key]) => key.startsWith('value')) ?? [];
@@ -75,8 +92,8 @@ export const toChannelsCopy = (state: LedgerCopy['state'], text: string): Ledger
 export const UNREAD_REPLICA = toChannelsCopy('unconfirmed', 'its replica was not read');
 
 /** What lightningd itself knows about a copy of its database. */
-export async function readChannelsCopy(rpc: LightningRpc): Promise<LedgerCopy> {
-  const options = await readOptions(rpc);
+export async function readChannelsCopy(rpc: LightningRpc, folder: string): Promise<LedgerCopy> {
+  const options = await readOptions(rpc, folder);
   const running = await listRunningPlugins(rpc);
   // Never print it: it can contain a password.
   const wallet = options.find(({ name }) => name === 'wallet')?.value ?? '';
@@ -87,6 +104,14 @@ export async function readChannelsCopy(rpc: LightningRpc): Promise<LedgerCopy> {
       isExternal: true,
     };
   if (running.some((name) => PLUGIN_FILE.test(name))) return UNREAD_REPLICA;
+  if (wallet === HIDDEN) {
+    const why = 'lightningd hides `wallet`, and its config or command line cannot be read here. Run this as its user';
+    return {
+      ...toChannelsCopy('unconfirmed', `its database is not checked: ${why}`),
+      isExternal: true,
+      isUnchecked: true,
+    };
+  }
   if (/^sqlite3:\/\/.+:/.test(wallet) || running.some((name) => /\/backup(\.py)?$/.test(name)))
     return {
       ...toChannelsCopy('unconfirmed', 'its database is copied by other means, which are not tested'),

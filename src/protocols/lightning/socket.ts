@@ -49,8 +49,11 @@ export async function findSocket({ folder, options }: NodePlace): Promise<Socket
 }
 
 /** The options of the node in this network folder, with its command line if it runs. Undefined if a file cannot be read. */
-export const readNodeOptions = (folder: string): Promise<readonly LightningdOption[] | undefined> =>
-  readFolderOptions(folder, findLightningdProcess(folder)?.args ?? []);
+export const readNodeOptions = (
+  folder: string,
+  moreArgs: readonly string[] = [],
+): Promise<readonly LightningdOption[] | undefined> =>
+  readFolderOptions(folder, [...(findLightningdProcess(folder)?.args ?? []), ...moreArgs]);
 
 /** Undefined if a file cannot be read. */
 async function readFolderOptions(

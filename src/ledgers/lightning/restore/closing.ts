@@ -185,7 +185,7 @@ export const buildClosingSteps = (target: LightningTarget, start: Step): Step[] 
       const rpc = openRpc(run, target);
       const firstBlock = run.notes.get(WALLET_FIRST_BLOCK);
       const needed = Math.max(1, (firstBlock ?? Number.POSITIVE_INFINITY) - 1);
-      const from = -Number((await readOptions(rpc)).find(({ name }) => name === 'rescan')?.value);
+      const from = -Number((await readOptions(rpc, target.folder)).find(({ name }) => name === 'rescan')?.value);
       return from > 0 && from <= needed
         ? DONE
         : notDone(`it was not started with --rescan=-${firstBlock === undefined ? 'HEIGHT' : needed}`);

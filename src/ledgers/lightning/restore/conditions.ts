@@ -150,7 +150,7 @@ export const requireReplicated = (target: LightningTarget): RunCondition => ({
   id: 'replicated',
   title: `the replica gets each change of ${target.plan.node}`,
   read: async (run) => {
-    if ((await readChannelsCopy(openRpc(run, target))) !== UNREAD_REPLICA)
+    if ((await readChannelsCopy(openRpc(run, target), target.folder)) !== UNREAD_REPLICA)
       return notDone('lightningd runs without the plugin');
     const { status, settings } = await readReplica(run, target);
     if (status.lease < settings.lease) return notDone('the replica has gone back');

@@ -71,8 +71,8 @@ export const ChannelsLost = defineError('ChannelsLost', 'refused', (why: string)
 /** Has the old command line, which is never printed, because it can have passwords. */
 export const START_SCRIPT = 'ledgerhold-start.sh';
 
-/** The old folder, what is given only once, and the values that `listconfigs` hides. */
-const NOT_REPEATED = /^--(lightning-dir|network|mainnet|testnet4?|signet|regtest|rescan|recover)(=|$)|=\.{3}$/;
+/** The old folder, what is given only once, and the values that have stayed hidden. */
+const NOT_REPEATED = /^--(lightning-dir|network|mainnet|testnet4?|signet|regtest|rescan|recover(-fd)?)(=|$)|=\.{3}$/;
 
 /** Puts the secret, the config and the plugin's settings in place. */
 export async function restoreFiles(run: Run, target: LightningTarget): Promise<void> {

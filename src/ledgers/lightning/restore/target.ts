@@ -6,6 +6,7 @@ import type { PlannedSet, RunState } from '#features/restore/contracts/recovery.
 import { hasPart, readPart } from '#features/restore/steps/wallet.ts';
 import { locateAccess } from '#io/system/file-access.ts';
 import { getDatabasePath, getLastOptionValue, type LightningdConfig } from '#protocols/lightning/lightningd-config.ts';
+import { HIDDEN } from '#protocols/lightning/options.ts';
 import { createLightningRpc, type LightningRpc } from '#protocols/lightning/rpc.ts';
 import { SETTINGS_FILE, StoredSettings } from '#protocols/lightning/settings.ts';
 import { listFolderArgs, loadConfiguredNode, loadLightningdConfig } from '../replication/use-cases/local-node.ts';
@@ -49,7 +50,8 @@ export const WALLET_ARG = '--wallet=';
 
 /** The `wallet` that lightningd has once the files are restored. They never replace a config that is in place. */
 export async function readWalletOption(run: RunState, target: LightningTarget): Promise<string | undefined> {
-  const { args = [], files = {} } = (await readStoredSettings(run, target)) ?? {};
+  const { args: all = [], files = {} } = (await readStoredSettings(run, target)) ?? {};
+  const args = all.filter((arg) => arg !== `${WALLET_ARG}${HIDDEN}`);
   const given = args.findLast((arg) => arg.startsWith(WALLET_ARG))?.slice(WALLET_ARG.length);
   // oxlint-disable-next-line ledgerhold/no-dropped-failure -- the second read throws its failure
   const { options } = await loadLightningdConfig(run.ctx, listFolderArgs(target.folder, args), run.root).catch(() =>

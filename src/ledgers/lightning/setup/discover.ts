@@ -18,7 +18,7 @@ export async function discoverLightning(ctx: DiscoveryContext, folder: string): 
     );
   const rpc = createLightningRpc({ folder }, ctx.signal);
   const { alias = '', version } = await rpc('getinfo', {}, NodeInfo.extend({ alias: z.string().optional() }));
-  const options = await readOptions(rpc);
+  const options = await readOptions(rpc, folder);
   const settings = await readSettingsIfPresent(folder);
   const name = toName(settings?.node ?? alias, 'lightning');
   const isOnPostgres = options.some((each) => each.name === 'wallet' && each.value?.startsWith('postgres'));

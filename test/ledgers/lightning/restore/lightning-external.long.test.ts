@@ -12,18 +12,13 @@ import { deriveNodeId } from '#protocols/lightning/secret.ts';
 import { createTempFolder } from '#test/support/chain/geth.ts';
 import { runCli } from '#test/support/cli/cli.ts';
 import { startLightningRpc } from '#test/support/lightning/lightning-rpc.ts';
+import { CHANNELS, writeWalletFile } from '#test/support/lightning/wallet-file.ts';
 import { describeWithPostgres } from '#test/support/postgres.ts';
 
 const SECRET = randomBytes(32);
 const ID = deriveNodeId(SECRET) ?? '';
-const CHANNELS = 'CREATE TABLE channels (id bigint, next_index_local bigint, next_index_remote bigint)';
 
-function writeWallet(file: string, index: number, id = ID): void {
-  rmSync(file, { force: true });
-  using database = new DatabaseSync(file);
-  database.exec(`${CHANNELS}; INSERT INTO channels VALUES (1, ${index}, ${index});
-    CREATE TABLE vars (name, intval, blobval); INSERT INTO vars VALUES ('node_id', NULL, x'${id}')`);
-}
+const writeWallet = (file: string, index: number, id = ID) => writeWalletFile(file, index, id);
 
 interface NodeOptions {
   readonly prepare?: (folder: string) => void;
@@ -127,6 +122,20 @@ test.each<[string, NodeOptions]>([
   const { run, path } = await loseNode(temp.path, `sqlite3://main.sqlite3:${temp.path}/copy.sqlite3`, options);
   expect(await run('--done', 'database')).toMatchObject(waitsAt('database', /its copy .* missing or empty/));
   expect(existsSync(path('hsm_secret'))).toBe(false);
+});
+
+test('if the wallet has stayed hidden from the backup, the recovery waits until a config names it', async () => {
+  await using temp = await createTempFolder();
+  const { run, path } = await loseNode(temp.path, '...', { isOnCommandLine: true });
+  expect(await run()).toMatchObject(waitsAt('database', /no config that names the database/));
+  expect(existsSync(path('hsm_secret'))).toBe(false);
+
+  writeWallet(join(temp.path, 'copy.sqlite3'), 60);
+  mkdirSync(path('.'), { recursive: true });
+  writeFileSync(path('config'), `wallet=sqlite3://main.sqlite3:${temp.path}/copy.sqlite3\n`);
+  expect(await run('--done', 'database')).toMatchObject(waitsAt('start-shop'));
+  expect(readFileSync(path('main.sqlite3'))).toEqual(readFileSync(join(temp.path, 'copy.sqlite3')));
+  expect(readFileSync(path('ledgerhold-start.sh'), 'utf8')).not.toContain('--wallet');
 });
 
 describeWithPostgres('a Lightning wallet on PostgreSQL', () => {

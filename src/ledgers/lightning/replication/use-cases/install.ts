@@ -42,7 +42,7 @@ export async function installPlugin(ctx: BaseContext, request: PluginSetupReques
   const isRunning = (await findSocket(config)).state === 'answers';
   // Only the running node knows its whole command line.
   const running = isRunning
-    ? await readOptions(createLightningRpc(config, ctx.signal)).catch(ignoreError(MethodMissing))
+    ? await readOptions(createLightningRpc(config, ctx.signal), config.folder).catch(ignoreError(MethodMissing))
     : undefined;
   assertReplicable(
     running?.find(({ name }) => name === 'wallet')?.value ?? getLastOptionValue(config.options, 'wallet'),

@@ -7,7 +7,7 @@ import type { Connection } from '#io/postgres/connection.ts';
 import { queryPrimaryReplicationStatus } from '#io/postgres/replication/primary.ts';
 import type { Session } from '#io/postgres/sessions/session-port.ts';
 import { isThisMachine } from '#io/system/local-host.ts';
-import { readOptions, toChannelsCopy } from '#protocols/lightning/options.ts';
+import { HIDDEN, readOptions, toChannelsCopy } from '#protocols/lightning/options.ts';
 import { createLightningRpc } from '#protocols/lightning/rpc.ts';
 import { parseWallet, type Wallet } from './address.ts';
 import { readPostgresState, readSqliteState, withWalletSession } from './read.ts';
@@ -15,9 +15,11 @@ import { formatChannelStates, WITNESS_NOTE } from './witness.ts';
 
 const TIMEOUT_SECONDS = 6;
 
-async function readRunningWallet(folder: string, signal: AbortSignal): Promise<Wallet> {
-  const options = await readOptions(createLightningRpc({ folder }, signal));
-  return parseWallet(options.find(({ name }) => name === 'wallet')?.value, folder);
+/** Undefined if its address is hidden. */
+async function readRunningWallet(folder: string, signal: AbortSignal): Promise<Wallet | undefined> {
+  const options = await readOptions(createLightningRpc({ folder }, signal), folder);
+  const address = options.find(({ name }) => name === 'wallet')?.value;
+  return address === HIDDEN ? undefined : parseWallet(address, folder);
 }
 
 /** The notes for a backup about the state of each channel. Empty if the database cannot be read. */
@@ -44,7 +46,7 @@ export async function readStandbyCopy(
 ): Promise<LedgerCopy | undefined> {
   try {
     const wallet = await readRunningWallet(folder, signal);
-    if (wallet.kind !== 'postgres') return undefined;
+    if (wallet?.kind !== 'postgres') return undefined;
 
     const found = await withTimeLimit(TIMEOUT_SECONDS, signal, () =>
       withWalletSession(wallet, environment, queryStandbys),
