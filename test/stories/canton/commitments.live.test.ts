@@ -19,6 +19,7 @@ const program = process.env['LEDGERHOLD_CANTON'];
 const TIME_LIMIT_MS = 40 * 60_000;
 
 const PARTICIPANTS = ['bank', 'shop'];
+const MATCHES_TABLE = 'par_acs_commitment_period_match';
 
 const CONFIG = {
   network: 'acme',
@@ -107,10 +108,15 @@ async function pruneRecoverAndPurge(): Promise<void> {
   await recover(run, ['--node', 'bank', '--done', 'additions-bank'], {
     'start-bank': () => canton.startBank({ connects: true }),
   });
-  await waitForPeriods('mismatched', ['shop'], 0);
-  expect(await assessLater()).toMatchObject({ findings: [], bank: { counterparties: { unanswered: 1 } } });
+  // Canton 3.5 records them as mismatched. Later versions ignore them.
+  const { rowCount: newTables } = await query('shop', `SELECT FROM pg_tables WHERE tablename = '${MATCHES_TABLE}'`);
+  await (newTables === 0 ? waitForPeriods('mismatched', ['shop'], 0) : canton.ping());
+  const counterparties = newTables === 0 ? { unanswered: 1 } : { disagree: 0 };
+  expect(await assessLater()).toMatchObject({ findings: [], bank: { counterparties } });
 
-  const contract = await shareContract();
+  // Canton 3.8 compares nothing with a participant that has lost every shared contract, so one stays.
+  await canton.useDar();
+  const [contract = ''] = (await shareContract()).split(' ');
   await purge('bank', contract);
   await waitForPeriods('mismatched');
   await backUp('bank');

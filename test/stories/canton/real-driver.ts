@@ -36,7 +36,7 @@ canton.participants.shop {
   # Otherwise it could prune only after a week.
   init.ledger-api.max-deduplication-duration = 1s
 }
-canton.features { enable-repair-commands = yes, enable-testing-commands = yes }
+canton.features.enable-testing-commands = yes
 `;
 
 const SEQUENCER_URL = 'https://localhost:10038';
@@ -79,6 +79,8 @@ export async function openRealDriver(
       'POSTGRES_USER = postgres, POSTGRES_PASSWORD = ""',
       // The reference serves metrics on every interface, and on one port for all processes.
       'canton.monitoring.metrics.reporters = []',
+      // Without it, a participant of Canton 3.8 has no repair service.
+      'canton.features.enable-repair-commands = yes',
       ...names.map((name) => `canton.${NODES[name].path}.storage.config.properties { ${formatLogin(name)} }`),
       more,
     ];
